@@ -105,6 +105,9 @@ impl HealthCheck for Rego {
             };
             findings.extend(objections.into_iter().map(|objection| objection.into_finding(severity)));
         }
+        if negations::has_skipped_rule() {
+            findings.push(Finding::info("not-judged", "no member joins, so the rules that need the newcomer do not apply"));
+        }
         rule_facts::conclude_check(findings, failure)
     }
 }

@@ -27,6 +27,7 @@ thread_local! {
     static ABSENT_OPERANDS: RefCell<Vec<Span>> = RefCell::default();
     static STRICTNESS: RefCell<Strictness> = RefCell::default();
     static SKIPS_NEWCOMER_RULES: Cell<bool> = const { Cell::new(false) };
+    static HAS_MISSED_NEWCOMER: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Sets whether a negation that reads the absent newcomer has no result, so that its rule does not apply.
@@ -36,6 +37,11 @@ pub(crate) fn skip_newcomer_rules(skips: bool) {
 
 pub(crate) fn skips_newcomer_rules() -> bool {
     SKIPS_NEWCOMER_RULES.get()
+}
+
+/// Whether a rule has read the newcomer, although it is skipped for that.
+pub(crate) fn has_skipped_rule() -> bool {
+    skips_newcomer_rules() && HAS_MISSED_NEWCOMER.get()
 }
 
 /// Whether this condition only asks if a member joins. A rule with such a test is meant for removals, too.
@@ -48,12 +54,16 @@ pub(crate) fn is_test_for_newcomer(condition: &Span) -> bool {
 pub(crate) fn is_lacking_in_operation(object: &Value, key: &Value) -> bool {
     let Value::String(key) = key else { return false };
     let is_change = |value: &Value| value["votersAfter"] != Value::Undefined;
-    match &**key {
+    let is_lacking = match &**key {
         // A promotion rule never sees a newcomer. To read one there is a mistake, which must not allow the promotion.
         "newcomer" => is_change(&object["change"]) && object["change"]["operation"] == Value::from("remove"),
         "joining" | "leaving" => is_change(object),
         _ => false,
+    };
+    if is_lacking && &**key != "leaving" {
+        HAS_MISSED_NEWCOMER.set(true);
     }
+    is_lacking
 }
 
 /// The interpreter asks this at a negation, or an `in`, with an absent operand.

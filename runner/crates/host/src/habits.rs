@@ -92,7 +92,7 @@ impl PluginConfig {
         self.terms.in_removal = match self.find_builtin() {
             Some("cel-rules" | "rego") => {
                 if let Value::Object(settings) = &mut self.settings {
-                    settings.insert(SKIP_SETTING.to_owned(), true.into());
+                    settings.entry(SKIP_SETTING).or_insert(true.into());
                 }
                 InRemoval::AsUsual
             }

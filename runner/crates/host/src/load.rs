@@ -309,7 +309,7 @@ fn notes(compiled: &Compiled, config: &PluginConfig, missing: &[String], not_kep
         notes.push(newer(missing));
     }
     if interface.wasi {
-        notes.push("imports WASI, but gets no files, no sockets and no environment".to_owned());
+        notes.push("imports WASI, but gets no sockets, no environment, and no files but the time zones".to_owned());
     }
     if !interface.configuration && config.settings.as_object().is_some_and(|s| !s.is_empty()) {
         notes.push("has settings and does not check them".to_owned());

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use runner_harness::{
-    MockServer, Node, Reply, SOON, Scratch, Spawned, Tls, compiled_cache, guest, newest, repository, runner_bin,
+    MockServer, Node, Reply, SOON, Scratch, Spawned, Stage, Tls, compiled_cache, guest, newest, repository, runner_bin,
 };
 use serde_json::{Value, json};
 
@@ -231,6 +231,29 @@ async fn assert_draws_anew(place: &Place) {
         site.assert_replays().await;
     }
     assert_ne!(drawn[0], drawn[1]);
+}
+
+#[tokio::test]
+async fn a_removal_skips_only_a_plugin_that_fails_for_lack_of_a_newcomer() {
+    let place = Place::new();
+    place.new_project("own", "js", &["health-check"]);
+    let source = "export const settings = { fails: { default: false } };
+export function healthCheck({ newcomer, settings }) {
+  if (settings.fails || newcomer.peerUrls()[0].length === 0) throw new Error('broken');
+  return [];
+}";
+    fs::write(place.path("own/src/health-check.js"), source).unwrap();
+    done(&place.build("own"));
+
+    let stage = Stage::set(3, &newest(), Tls::Off).await;
+    let remove = async |settings: &str| {
+        let mut remove = stage.node.stateless("remove");
+        remove.args(["m3", "--dry-run", "--insecure", "--endpoints", &stage.cluster.endpoints().join(",")]);
+        remove.args(["--plugin-settings", settings, "--plugins"]).arg(place.path("own/build/own.wasm"));
+        Spawned::start(remove).finish(SOON).await
+    };
+    assert!(remove("own={}").await.expect_code(0).stderr.contains("[not-judged]"));
+    remove(r#"own={"fails": true}"#).await.expect_code(12);
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use runner_core::refusal::Code;
 use runner_harness::{Stage, Tls, newest};
 
 use super::vendor::write_profile;
-use super::{SUMMARY, assert_says, run, show, write_policy};
+use super::{SUMMARY, assert_says, run, show, start, wait_for_words, write_policy};
 
 const PLAIN_FREEZE: &str = "
   - {name: freeze, source: 'builtin:cel-rules', settings: {checks: [{code: frozen, expression: 'false'}]}}";
@@ -52,6 +52,7 @@ async fn a_rule_about_the_newcomer_does_not_stop_a_removal() {
         let policy = write_policy(&stage.cluster.scratch, "rule", &format!("\n  - {{{entry}}}"));
         let tried = run(&stage, Some(&policy), &["remove", "m3", "--dry-run"]).await;
         assert_eq!(tried.code(), Some(code), "{entry}: {tried:#?}");
+        assert!(code != 0 || entry.contains("version-window") || tried.stdout.contains("not-judged"), "{entry}: {tried:#?}");
     }
 }
 
@@ -92,4 +93,41 @@ async fn a_node_without_the_standing_policy_replaces_a_dead_voter() {
     run(&stage, None, &["join"]).await.expect_refusal(Code::PolicyMissing);
     stage.cluster.stop(2).await;
     assert_says(&run(&stage, None, &["replace", "m3", "--yes"]).await.expect_code(0), "policy-missing");
+}
+
+#[tokio::test]
+async fn a_named_policy_keeps_the_standing_exceptions_and_inherits_no_replacement() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    let standing =
+        write_policy(scratch, "standing", " []\n  watch: {all: true, except: [hold], voters: 3, replaceLost: 1h}");
+    let (profile, alerts) =
+        (make_standing(&stage, &standing), write_policy(scratch, "alerts", " []\n  watch: {all: true, voters: 1}"));
+
+    for line in [&["watch", &profile, "--policy", show(&alerts)][..], &["watch", &profile, "hold"]] {
+        let said = wait_for_words(&start(&stage, None, line), "watching for").await;
+        assert!(said.contains("except hold") && !said.contains("1 h") && !said.contains("1h"), "{line:?}: {said}");
+    }
+}
+
+#[tokio::test]
+async fn the_stricter_gate_wins() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    let profile = make_standing(&stage, &write_policy(scratch, "slow", " []\n  gate: {stability: 3s}"));
+    let quick = write_policy(scratch, "quick", " []\n  gate: {stability: 10ms}");
+
+    let joined = run(&stage, None, &["join", &profile, "--policy", show(&quick), "--stability=10ms"]).await.expect_code(0);
+
+    let sync = joined.events_of("step-finished").into_iter().find(|event| event["step"] == "sync").unwrap();
+    assert!(sync["durationMs"].as_u64() >= Some(3000), "{sync}");
+}
+
+#[tokio::test]
+async fn a_freeze_that_stops_a_repair_names_the_override() {
+    let mut stage = Stage::set(3, &newest(), Tls::Off).await;
+    let freeze = write_policy(&stage.cluster.scratch, "freeze", PLAIN_FREEZE);
+    assert!(!run(&stage, Some(&freeze), &["check"]).await.expect_code(11).stdout.contains("--override-policy"));
+    stage.cluster.stop(2).await;
+    assert_says(&run(&stage, Some(&freeze), &["replace", "m3", "--yes"]).await.expect_code(11), "--override-policy");
 }

@@ -3,7 +3,7 @@
 use std::fs;
 
 use runner_core::refusal::Code;
-use runner_harness::{MockServer, Reply, SOON, Spawned, Stage, Tls, newest, spawn_runner};
+use runner_harness::{MockServer, Reply, SOON, Spawned, Stage, Tls, guest, newest, spawn_runner};
 
 use super::{FREEZE, assert_says, run, show, write_policy};
 
@@ -34,6 +34,63 @@ async fn a_notification_has_no_value_of_a_setting_or_of_etcds_flags() {
     let posted = String::from_utf8(server.requests(200).remove(0).body).unwrap();
     assert!(posted.contains("rules=JSON") && !posted.contains("sesame"), "{posted}");
     assert!(!run(&stage, None, &["history"]).await.expect_code(0).stdout.contains("sesame"));
+}
+
+#[tokio::test]
+async fn a_token_is_in_no_recording_and_leaves_none_of_an_earlier_release() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    fs::create_dir(scratch.join("mock")).unwrap();
+    let server = MockServer::start(&scratch.join("mock"), Reply::new(200, r#"{"access_token": "live-t0ken"}"#)).await;
+    let port = server.port;
+    let entry = format!(
+        "
+  - source: builtin:cel-rules
+    grants:
+      http: [{{hosts: [127.0.0.1], ports: [{port}], privateNetworks: [127.0.0.1/32], caFile: mock/ca.crt}}]
+    settings:
+      requests:
+      - {{name: login, url: 'https://127.0.0.1:{port}/login'}}
+      - {{name: ticket, url: 'https://127.0.0.1:{port}/ticket', query: {{token: responses.login.json.access_token}}}}
+      checks: [{{expression: responses.ticket.status == 404, message: no ticket}}]"
+    );
+    run(&stage, Some(&write_policy(scratch, "login", &entry)), &["join"]).await.expect_code(11);
+    assert_eq!(server.requests(200).len(), 2);
+    let mut files = fs::read_dir(stage.node.state_dir.join("new")).unwrap().map(|entry| entry.unwrap().path());
+    let recording = files.find(|path| show(path).contains("/decisions-")).unwrap();
+    let redacted = fs::read_to_string(&recording).unwrap();
+    assert!(redacted.contains("redacted1") && !redacted.contains("t0ken"), "{redacted}");
+
+    // An earlier release has written the token itself.
+    for (folder, text) in [("today", redacted.clone()), ("earlier", redacted.replace("redacted1", "live-t0ken"))] {
+        fs::write(&recording, text).unwrap();
+        let folder = scratch.join(folder);
+        for line in [
+            &["plugin", "replay", show(&recording)][..],
+            &["plugin", "replay", show(&recording), "--scenarios", show(&folder)],
+            &["plugin", "test", "builtin:cel-rules", show(&folder)],
+        ] {
+            spawn_runner(line).finish(SOON).await.expect_code(0);
+        }
+        assert!(!fs::read_to_string(folder.join("cel-rules.yaml")).unwrap().contains("t0ken"));
+    }
+}
+
+#[tokio::test]
+async fn a_replay_says_that_an_answer_depends_on_a_secret() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    // This guest reports the length of a secret.
+    let entry = format!(
+        "
+  - source: {}
+    settings: {{asks: [{{secret: token}}]}}
+    grants: {{secrets: {{token: {{env: CARGO_MANIFEST_DIR}}}}, etcd: {{status: true}}, probes: {{memory: true}},
+      http: [{{hosts: [a.example]}}], kubernetes: [{{apiVersion: v1, kind: Node}}]}}",
+        guest("curious").display()
+    );
+    run(&stage, Some(&write_policy(&stage.cluster.scratch, "counts", &entry)), &["join"]).await.expect_code(0);
+    let replayed = spawn_runner(["plugin", "replay", "new", "--state-dir", show(&stage.node.state_dir)]).finish(SOON).await;
+    assert_says(&replayed.expect_code(3), "depends on the secret token");
 }
 
 #[tokio::test]

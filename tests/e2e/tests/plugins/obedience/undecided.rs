@@ -1,6 +1,7 @@
 //! A rule that cannot decide does not allow, but runner's checks of the rules block no repair.
 
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use runner_core::refusal::Code;
 use runner_harness::{SOON, Stage, Tls, newest, spawn_runner};
@@ -49,6 +50,18 @@ async fn a_cluster_grows_back_despite_a_mistake() {
 }
 
 #[tokio::test]
+async fn a_mistake_stops_no_resumed_run() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let policy = write_entry(&stage, &cel("checks: [{expression: 'true'}]"));
+    let mut join = start(&stage, Some(&policy), &["join", "--stability=5s"]);
+    join.event("step-started", "sync", SOON).await;
+    join.kill();
+
+    write_entry(&stage, &cel(r#"checks: [{expression: 'newcomer.version >= "3.10.0"'}]"#));
+    assert_says(&run(&stage, None, &["resume"]).await.expect_code(0), "policy-unusable");
+}
+
+#[tokio::test]
 async fn a_doubt_is_a_warning_in_the_check_and_in_a_run() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
     let policy = write_entry(&stage, &rego("deny if count(input.change.votersAfter) > 5\nold_helper if input.now > 0"));
@@ -93,6 +106,26 @@ async fn an_approval_waits_for_the_window_except_in_a_repair() {
 
     stage.cluster.stop(2).await;
     assert_says(&run(&stage, Some(&policy), &["replace", "m3", "--yes"]).await.expect_code(0), "metric-incomplete");
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn a_window_starts_again_when_the_learner_restarts() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let rule = cel(r#"promotion: [{expression: 'candidate.metric("failures").rate == 0.0', message: measuring}]"#);
+    let entry = format!("{rule}, metrics: {{failures: {{series: etcd_server_proposals_failed_total, window: 20s}}}}");
+    let (mut learner, id) = stage.cluster.add_by_hand("by-hand").await;
+    learner.start();
+    let mut promotion = start(&stage, Some(&write_entry(&stage, &entry)), &["promote", &id]);
+    promotion.event_that("a wait", SOON, |event| event["verdict"] == "wait").await;
+
+    tokio::time::sleep(Duration::from_secs(8)).await;
+    learner.kill();
+    let restarted_at = Instant::now();
+    learner.start();
+
+    promotion.finish(SOON).await.expect_code(0);
+    assert!(restarted_at.elapsed() >= Duration::from_secs(20), "{:?}", restarted_at.elapsed());
 }
 
 #[tokio::test]

@@ -12,7 +12,7 @@ use crate::cluster::View;
 use crate::decision::{Ruling, conclude_checks};
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
-use crate::pipeline::{Answer, Failure, Finding, Newcomer, PolicyEngine, monitor};
+use crate::pipeline::{Answer, Failure, Finding, Newcomer, PolicyEngine, monitor, repair};
 use crate::refusal::Code;
 use crate::runner;
 use crate::summary::UnusablePlugin;
@@ -146,5 +146,12 @@ pub(super) async fn conclude(
     let rulings: Vec<_> =
         answers.into_iter().map(|answer| findings::take(run, view, answer, Mode::Enforce, counts)).collect();
     findings::tell_monitored(run, monitor::GRACE).await;
-    conclude_checks(&rulings, run.checks.objection.take().or(refused)).map_or(Ok(()), Err)
+    let Some(failure) = conclude_checks(&rulings, run.checks.objection.take().or(refused)) else { return Ok(()) };
+    let is_of_plugin = matches!(failure.outcome, Outcome::PluginRefused | Outcome::PluginFailed);
+    let names_override = failure.hints.iter().any(|hint| hint.contains("--override-policy"));
+    // A dead voter needs a printed way to its repair.
+    if is_of_plugin && !names_override && !policy::is_overridden(run) && repair::is_urgent(run, view).await {
+        return Err(policy::offer_override(run, failure));
+    }
+    Err(failure)
 }
