@@ -5,15 +5,15 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use runner::capabilities::NoCapabilities;
-use runner::cluster::MemberId;
-use runner::event::{Event, EventKind, EventSink};
-use runner::grants::Grants;
-use runner::pipeline::{FailurePolicy, FaultKind, PluginFault, PolicyEngine, Sample, Verdict};
-use runner::plugins::{Limits, PluginConfig, PluginSource, Plugins};
-use runner::terms::Step;
+use runner_config::capabilities::NoCapabilities;
+use runner_config::grants::Grants;
+use runner_core::cluster::MemberId;
+use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::pipeline::{FailurePolicy, FaultKind, PluginFault, PolicyEngine, Sample, Verdict};
+use runner_core::terms::Step;
 use runner_harness::facts::{newcomer, view};
 use runner_harness::guest;
+use runner_host::{Limits, PluginConfig, PluginSource, Plugins};
 use serde_json::json;
 
 /// The limit for times that are not under test: a slow machine must not turn a fault into a timeout.
@@ -47,7 +47,7 @@ impl Seen {
 
 fn window() -> Arc<[Sample]> {
     let sample = |i: u64| Sample {
-        at: runner::clock::now(),
+        at: runner_core::clock::now(),
         leader_index: 1000 + i,
         applied_index: 1000,
         leader: Some(MemberId(1)),

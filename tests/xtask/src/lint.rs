@@ -12,13 +12,10 @@ pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
     let checks: [Check; 16] = [
         ("formatting (cargo fmt)", |context| process::stream(&mut context.cargo(&["fmt", "--all", "--check"]))),
         ("clippy", |context| {
-            // No other build turns this feature on.
-            let flags = ["clippy", "--workspace", "--all-targets", "--features", "runner/test-support"];
-            process::stream(context.cargo(&flags).args(["--", "-D", "warnings"]))
+            process::stream(&mut context.cargo(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]))
         }),
         ("documentation (cargo doc)", |context| {
-            // With clippy's features, so that what it has checked is not checked again.
-            let mut cargo = context.cargo(&["doc", "--workspace", "--no-deps", "--features", "runner/test-support"]);
+            let mut cargo = context.cargo(&["doc", "--workspace", "--no-deps"]);
             process::stream(cargo.env("RUSTDOCFLAGS", "-D warnings"))
         }),
         ("one choice of features", features::check),

@@ -86,7 +86,6 @@ pub struct Change {
 /// Who makes a change, under which policies, and what came before it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-#[non_exhaustive]
 pub struct ChangeContext {
     /// Who runs the command.
     pub author: Option<Author>,
@@ -184,7 +183,6 @@ impl Change {
     }
 
     /// Fills in who takes part, from [`Self::member_labels`] and the run's labels. `joining` has the labels of its Node.
-    #[doc(hidden)]
     pub fn set_participants(
         &mut self,
         list: Option<&MemberList>,

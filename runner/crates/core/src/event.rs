@@ -259,19 +259,16 @@ pub trait EventSink: Send + Sync {
     fn mark_changed(&self) {}
 
     /// Whether this receiver wants [`summarize`](Self::summarize) to be called. A summary costs requests.
-    #[doc(hidden)]
     fn keeps_summary(&self) -> bool {
         false
     }
 
     /// Returns how many findings were warnings so far, also before the run began. Zero if this receiver does not count.
-    #[doc(hidden)]
     fn count_warnings(&self) -> usize {
         0
     }
 
     /// Receives the summary of a run, before [`EventKind::RunFinished`].
-    #[doc(hidden)]
     fn summarize(&self, _summary: &RunSummary) {}
 }
 

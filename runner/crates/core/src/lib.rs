@@ -11,7 +11,6 @@ pub mod change;
 pub mod clock;
 pub mod close;
 pub mod cluster;
-pub mod compat;
 pub mod decision;
 pub mod diagnosis;
 pub mod event;
@@ -36,7 +35,6 @@ pub mod stored_key;
 pub mod summary;
 pub mod terms;
 pub mod text;
-mod unchecked;
 pub mod user_file;
 pub mod whole_file;
 

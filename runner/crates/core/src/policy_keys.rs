@@ -23,10 +23,10 @@ mod marker;
 mod tests;
 
 /// The most bytes of a stored policy with its rule files, as JSON.
-pub const MAX_POLICY_BYTES: u64 = 256 << 10;
+pub(crate) const MAX_POLICY_BYTES: u64 = 256 << 10;
 
 /// The most policies that a cluster stores.
-pub const MAX_POLICIES: usize = 16;
+pub(crate) const MAX_POLICIES: usize = 16;
 
 /// The version of a signed policy's key. Earlier releases refuse every change because of that key, and never rewrite it.
 const SIGNED_VERSION: u64 = 2;
@@ -37,7 +37,6 @@ const RETIRED_KEY: &str = "/runner.dev/policies-retired";
 /// The keys in which a cluster keeps its policies, as one member has them: [`Requirement::KEY`], and those that begin with
 /// [`PolicyKeys::PREFIX`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PolicyKeys {
     /// The values by their keys.
     pub values: BTreeMap<Vec<u8>, Vec<u8>>,
@@ -82,7 +81,6 @@ impl PolicyKeys {
     pub const MAX_KEYS: usize = MAX_POLICIES + 2;
 }
 
-#[doc(hidden)]
 impl PolicyKeys {
     /// Returns the key of the policy with this name.
     pub fn name_key(name: &str) -> String {

@@ -23,7 +23,6 @@ const MARK_LENGTH: u32 = 8;
 static MARK: OnceLock<String> = OnceLock::new();
 
 /// Makes a command of runner from a format string with the words after the program's name.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! runner {
     ($($words:tt)+) => {
@@ -32,7 +31,6 @@ macro_rules! runner {
 }
 
 /// Makes a command of etcdctl that changes a cluster, from a format string with the words after the program's name.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! etcdctl {
     ($($words:tt)+) => {
@@ -42,7 +40,6 @@ macro_rules! etcdctl {
 
 /// The program that a command starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Program {
     /// runner, or the vendor's program that is built on runner.
     Runner,
@@ -52,7 +49,6 @@ pub enum Program {
 
 /// A command for the operator. Its `Display` puts the command into a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PrintedCommand {
     /// The program that the command starts.
     pub program: Program,

@@ -25,7 +25,6 @@ impl Problem {
     }
 
     /// Joins two problems, so that an operator can solve both before the next try.
-    #[doc(hidden)]
     #[must_use]
     pub fn and(mut self, other: Self) -> Self {
         self.message = format!("{}; also, {}", self.message, other.message);

@@ -24,7 +24,6 @@ const MAX_NAME_CHARS: usize = 80;
 
 /// A policy, by its name and the digest of all that it is made of.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct PolicyId {
     /// The name in its metadata.
     pub name: String,
@@ -35,7 +34,6 @@ pub struct PolicyId {
 /// A policy that a run has read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct AppliedPolicy {
     /// Which policy it is.
     #[serde(flatten)]
@@ -50,7 +48,6 @@ pub struct AppliedPolicy {
 /// What a cluster requires of every change of its members.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Requirement {
     /// The accepted policies, of which one must apply.
     pub policies: Vec<PolicyId>,
@@ -62,7 +59,6 @@ pub struct Requirement {
     pub set_by: Option<Author>,
     /// Set if a later release has stored the requirement. No policy meets such a requirement.
     #[serde(skip)]
-    #[doc(hidden)]
     pub later_key: Option<LaterKey>,
 }
 
@@ -96,13 +92,11 @@ impl Requirement {
     }
 
     /// Stands for a requirement that this release cannot read.
-    #[doc(hidden)]
-    pub fn of_later_release(key: LaterKey) -> Self {
+    pub(crate) fn of_later_release(key: LaterKey) -> Self {
         Self { policies: Vec::new(), set_at: None, set_by: None, later_key: Some(key) }
     }
 
     /// Returns why a change under these policies is refused, or `None` if one of them is accepted.
-    #[doc(hidden)]
     pub fn find_objection(&self, applied: &[AppliedPolicy]) -> Option<Failure> {
         if let Some(key) = &self.later_key {
             return Some(key.refuse());

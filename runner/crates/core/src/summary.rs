@@ -10,7 +10,6 @@ use crate::requirement::AppliedPolicy;
 
 /// What a run was asked to do, and the members at its two ends.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct RunSummary {
     /// The kind of change.
     pub change: ChangeKind,
@@ -40,7 +39,6 @@ pub struct RunSummary {
 
 /// What a run needs to know about its plugins as a whole.
 #[derive(Clone, Default)]
-#[non_exhaustive]
 pub struct PolicySummary {
     /// The policies that they come from.
     pub policies: Vec<AppliedPolicy>,
@@ -78,7 +76,6 @@ pub struct UnusablePlugin {
 /// The user of this process, and its machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-#[non_exhaustive]
 pub struct Author {
     /// The name of the user, or the number of one that `/etc/passwd` lacks.
     pub user: String,

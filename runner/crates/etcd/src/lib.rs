@@ -29,7 +29,6 @@ pub use lock::{EtcdLock, LEASE_TTL, PREFIX as LOCK_PREFIX};
 pub use read::KeyValue;
 pub use snapshot::{Piece, Snapshot};
 
-#[doc(hidden)]
 pub mod claim;
 
 mod command_line;
@@ -225,7 +224,6 @@ impl EtcdCluster {
     }
 
     /// Closes the connection to this endpoint once its calls have ended. The next call makes a new one.
-    #[doc(hidden)]
     pub fn disconnect(&self, endpoint: &str) {
         self.connections.lock().remove(endpoint);
     }

@@ -19,7 +19,6 @@ const POLL_INTERVAL: Duration = silence::OWN_TRY_TIME.saturating_mul(2);
 
 impl EtcdCluster {
     /// Tells the client who the members probably are, so that its first wait for one of them is used, too.
-    #[doc(hidden)]
     pub fn expect_members(&self, members: Vec<Member>) {
         *self.members.lock() = members;
     }

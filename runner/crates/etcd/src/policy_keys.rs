@@ -33,7 +33,6 @@ fn get_revision(keys: &PolicyKeys, key: &[u8]) -> i64 {
 
 impl EtcdCluster {
     /// Writes the keys together with their entry in the history. Returns `false` if either has changed since it was read.
-    #[doc(hidden)]
     pub async fn write_policy_keys_with(
         &self,
         endpoint: &str,
@@ -62,7 +61,6 @@ impl EtcdCluster {
     }
 
     /// Deletes one of the keys, which etcd also allows under a NOSPACE alarm.
-    #[doc(hidden)]
     pub async fn delete_policy_key(&self, endpoint: &str, key: &[u8]) -> Result<()> {
         self.call(endpoint, CHANGE_TIMEOUT, |client| async move { client.kv_client().delete(key, None).await })
             .await

@@ -30,7 +30,6 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);
 impl EtcdCluster {
     /// Logs in at the etcd behind this Unix socket, and reads a key. Returns etcd's refusal, if there is one. Without a
     /// user there is none: that etcd would not see a client certificate.
-    #[doc(hidden)]
     pub async fn find_login_refusal(&self, socket: &Path) -> Option<ClusterError> {
         let options = self.user.as_ref()?.add_to(ConnectOptions::new());
         let channel = Endpoint::from_shared(format!("unix://{}", socket.display())).ok()?.connect_lazy();

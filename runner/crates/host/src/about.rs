@@ -23,7 +23,6 @@ const MAX_SECTION_SIZE: usize = 64 << 10;
 const MAX_TEXT_LENGTH: usize = 500;
 
 /// A plugin's version, description and settings.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct About {
     /// The version, in any form.

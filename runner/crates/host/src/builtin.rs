@@ -10,7 +10,6 @@ use super::source::Embedded;
 
 /// A reference plugin.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Builtin {
     /// Its name, without `builtin:`.
     pub name: &'static str,
@@ -75,7 +74,6 @@ impl Builtin {
     }
 
     /// Whether the plugin had this digest in an earlier release, and has another one now.
-    #[doc(hidden)]
     pub fn is_earlier_digest(&self, digest: &str) -> bool {
         let Some(digits) = digest.strip_prefix("sha256:") else { return false };
         let is_released = RELEASED_DIGESTS.lines().any(|line| line.split_once("  ") == Some((digits, self.name)));

@@ -50,7 +50,6 @@ impl Habits {
 
 impl PluginConfig {
     /// Returns the questions that the plugin has rules for, or `None` if its component cannot be read. Compiles nothing.
-    #[doc(hidden)]
     pub fn list_active_roles(&self) -> Option<Vec<Role>> {
         let (mut roles, _) = self.read_roles()?;
         let idle_roles = Habits::of(self).idle_roles;
@@ -73,7 +72,6 @@ impl PluginConfig {
     }
 
     /// Whether the plugin's answers may depend on the time of the call. Compiles nothing.
-    #[doc(hidden)]
     pub fn may_read_clock(&self) -> bool {
         if self.waivers.iter().any(|waiver| waiver.until.is_some()) {
             return true;
@@ -102,19 +100,16 @@ impl PluginConfig {
     }
 
     /// Whether this is the built-in check of the disk.
-    #[doc(hidden)]
     pub fn is_disk_check(&self) -> bool {
         self.find_builtin() == Some(DISK_CHECK)
     }
 
     /// Returns the folder that the settings tell the check of the disk to measure.
-    #[doc(hidden)]
     pub fn find_measured_folder(&self) -> Option<&Path> {
         self.settings[DIRECTORY_SETTING].as_str().map(Path::new)
     }
 
     /// Lets the check of the disk measure this folder. A check that may measure no folder at all gets no grant.
-    #[doc(hidden)]
     pub fn measure_folder(&mut self, folder: &Path) {
         if let Some(probes) = self.grants.probes.as_mut().filter(|probes| !probes.fsync.is_empty()) {
             probes.fsync.push(folder.to_owned());

@@ -42,7 +42,6 @@ use super::{metric_uses, mistakes};
 use runner_core::pipeline::Finding;
 
 /// The code of the warning that a built-in plugin is pinned to an earlier release.
-#[doc(hidden)]
 pub const EARLIER_PIN_CODE: &str = "builtin-upgraded";
 
 /// The configuration of one plugin.

@@ -190,7 +190,6 @@ pub(super) fn join(errors: Vec<Problem>) -> Option<Problem> {
 }
 
 /// How the hint begins that says how to grant a capability.
-#[doc(hidden)]
 pub const GRANT_HINT_START: &str = "it wants to";
 
 /// Returns the hint that says how to grant a capability.

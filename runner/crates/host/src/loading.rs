@@ -25,7 +25,6 @@ use super::role::Role;
 const MAX_CONCURRENT_LOADS: usize = 8;
 
 /// How plugins are loaded.
-#[doc(hidden)]
 #[derive(Clone)]
 pub struct Loading {
     /// Where compiled code is kept.

@@ -64,19 +64,16 @@ struct History {
 
 /// What a run says about its plugins as a whole.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct RunSettings {
     /// What they are given besides the cluster.
     pub input: PolicyInput,
     /// When each is asked and told, by its name, unless that is the default.
     pub triggers: BTreeMap<String, Triggers>,
     /// The metrics of each plugin that names some, by the plugin's name.
-    #[doc(hidden)]
     pub metrics: BTreeMap<String, MetricQueries>,
     /// What the notifiers know from earlier runs.
     pub told: Arc<Told>,
     /// Where they come from.
-    #[doc(hidden)]
     pub summary: PolicySummary,
 }
 
@@ -136,7 +133,6 @@ impl Plugins {
     }
 
     /// Starts to load these plugins in this way.
-    #[doc(hidden)]
     pub fn load_with(configs: Vec<PluginConfig>, loading: Loading) -> Self {
         let configured = configs.iter().map(|c| (c.name.clone(), c.mode)).collect();
         let habits = Arc::new(configs.iter().map(|config| (config.name.clone(), Habits::of(config))).collect());
@@ -154,7 +150,6 @@ impl Plugins {
     }
 
     /// Waits until the plugins are loaded, and returns the names of those that were left out because they would have to be compiled.
-    #[doc(hidden)]
     pub async fn list_uncompiled(&self) -> Vec<String> {
         self.loaded.clone().await.uncompiled.to_vec()
     }
@@ -187,7 +182,6 @@ impl Plugins {
     }
 
     /// Tells the notifiers how a run outside the pipeline has ended.
-    #[doc(hidden)]
     pub async fn notify_of_milestones(&self, milestones: &Milestones) -> Vec<Answer<()>> {
         let subject = self.lock_subject().clone();
         self.tell(notifier_role::describe_ends(milestones), News::of_end(&[], None), subject).await

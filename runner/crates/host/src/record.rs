@@ -114,7 +114,6 @@ pub struct CallRecord {
     /// The change that the call was about, if any.
     pub change: Option<Arc<Change>>,
     /// Who made that change, and the history that the plugin could read.
-    #[doc(hidden)]
     pub context: Arc<ChangeContext>,
     /// What the plugin asked, in order. The answer to a request for a secret does not contain the secret's text.
     pub asked: Vec<Exchange>,

@@ -79,7 +79,6 @@ impl StandalonePlugin {
     }
 
     /// Returns the same compiled component as the plugin of this entry in a policy.
-    #[doc(hidden)]
     #[must_use]
     pub fn for_entry(&self, config: &PluginConfig) -> Self {
         let (engine, compiled) = (Arc::clone(&self.engine), Arc::clone(&self.compiled));
@@ -136,7 +135,6 @@ impl StandalonePlugin {
     }
 
     /// Like [`Self::ask_about`], with the change's author and the cluster's history.
-    #[doc(hidden)]
     pub async fn ask_with(
         &self,
         change: Option<Arc<Change>>,

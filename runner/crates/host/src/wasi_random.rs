@@ -14,7 +14,6 @@ use super::wasi::MAX_RANDOM;
 const VERSION: &str = "0.2.12";
 
 /// The size of a fresh seed, in bytes.
-#[doc(hidden)]
 pub const WASI_SEED_BYTES: u32 = 32;
 
 /// The interfaces with random bytes, and the names of their two functions.

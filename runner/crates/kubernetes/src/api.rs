@@ -52,13 +52,11 @@ impl Api {
     }
 
     /// The API server at this address, with the credentials of this kubeconfig.
-    #[doc(hidden)]
     pub fn at(kubeconfig: PathBuf, server: SocketAddr) -> Self {
         Self { server: Some(server), ..Self::new(Some(kubeconfig)) }
     }
 
     /// Returns the names of the checks of `/readyz` that fail. The server is ready if there are none.
-    #[doc(hidden)]
     pub async fn list_failed_readiness_checks(&self) -> Result<Vec<String>, ApiError> {
         let what = "its readiness";
         let request =
@@ -81,7 +79,7 @@ impl Api {
     }
 
     /// Forgets that the API was silent, so that the next request is sent in any case.
-    pub fn try_anew(&self) {
+    pub(crate) fn try_anew(&self) {
         *self.silent.lock() = None;
     }
 
@@ -172,7 +170,7 @@ impl Api {
     }
 
     /// Returns the host and the port of the kubeconfig's server, or `None` if the kubeconfig cannot be used.
-    pub async fn read_server(&self) -> Option<(String, u16)> {
+    pub(crate) async fn read_server(&self) -> Option<(String, u16)> {
         let server = &self.connect().await.ok()?.server;
         let default_port = if server.scheme_str() == Some("http") { 80 } else { 443 };
         Some((server.host()?.trim_matches(['[', ']']).to_owned(), server.port_u16().unwrap_or(default_port)))

@@ -13,7 +13,6 @@ const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Where a cluster is, and which CAs it has.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct ClusterInfo {
     /// The API server's `HOST:PORT`.
     pub endpoint: String,

@@ -27,7 +27,6 @@ pub mod static_pods;
 
 mod api;
 mod cluster_info;
-mod compat;
 mod credential_program;
 mod discovery;
 mod error;

@@ -67,7 +67,6 @@ impl KubernetesSession {
     }
 
     /// The nodes: checked before the join, and marked after it if the settings say so.
-    #[doc(hidden)]
     pub fn open_platform(&self) -> Arc<dyn Platform> {
         Arc::new(self.make_nodes())
     }

@@ -25,7 +25,6 @@ pub type Flags = BTreeMap<String, String>;
 
 /// A static pod.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct StaticPod {
     /// The name in its manifest. A mirror pod's name ends with that of its node.
     pub name: String,

@@ -64,7 +64,6 @@ pub(super) const DATABASE: &str = "member/snap/db";
 pub const UNFINISHED: &str = "member.copy";
 
 /// The file with which a starting etcd tests its data directory (`IsDirWriteable`, client/pkg/fileutil/fileutil.go).
-#[doc(hidden)]
 pub const WRITE_TEST_FILE: &str = ".touch";
 
 /// Entries of a data directory that counts as empty in spite of them: the folder that mkfs leaves in the root of a

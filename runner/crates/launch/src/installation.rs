@@ -26,7 +26,6 @@ mod unapplied;
 const MIN_PROCESS_AGE: Duration = Duration::from_secs(5);
 
 /// A member's etcd on this node, by what starts it.
-#[non_exhaustive]
 pub enum Installation {
     /// A process, which nothing starts again.
     Process(Box<ProcessLauncher>),
@@ -47,7 +46,6 @@ pub(crate) struct OwnFile {
 
 impl Installation {
     /// Returns the member's launcher.
-    #[doc(hidden)]
     pub fn get_launcher(&self) -> &dyn Launcher {
         match self {
             Self::Process(launcher) => &**launcher,
@@ -104,7 +102,6 @@ impl Installation {
     }
 
     /// Whether an etcd on this machine runs on the member's data, or any process has locked that data.
-    #[doc(hidden)]
     pub async fn is_data_in_use(&self) -> bool {
         let directories = self.member().directories();
         let look = move || {
@@ -116,7 +113,6 @@ impl Installation {
     }
 
     /// Whether the member's etcd listens at this client URL when it runs, whatever the address is called.
-    #[doc(hidden)]
     pub async fn listens_at(&self, url: &str) -> bool {
         let own: Vec<_> =
             self.member().listen_client_urls.iter().flatten().filter_map(|own| url::listen(own).ok()).collect();
@@ -128,7 +124,6 @@ impl Installation {
     }
 
     /// Fails if runner could not stop the member, and put its unit or manifest back.
-    #[doc(hidden)]
     pub async fn check_stoppable(&self) -> Result<(), Problem> {
         match self {
             Self::StaticPod(launcher) => launcher.read_manifest().map(drop),

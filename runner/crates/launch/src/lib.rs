@@ -31,14 +31,11 @@ pub use unmanaged::UnmanagedLauncher;
 pub use url::{listens_here, source_toward};
 pub use version::EtcdVersion;
 
-#[doc(hidden)]
 pub mod foreign;
 pub mod kubeadm;
-#[doc(hidden)]
 pub mod recovery;
 pub mod wal;
 
-mod compat;
 mod config;
 mod data_dir;
 mod external;

@@ -22,7 +22,6 @@ mod refusals;
 pub use by_hand::EarlierCluster;
 
 /// Data that was restored by hand, and has passed [`check_restored`].
-#[non_exhaustive]
 pub struct RestoredData {
     /// Its ids.
     pub identity: Identity,

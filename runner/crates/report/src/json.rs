@@ -58,7 +58,6 @@ impl Json {
     }
 
     /// Adds what `failure` holds by then to the last event of a run.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_failure(self, failure: Arc<Mutex<Option<FailureFields>>>) -> Self {
         Self { failure, ..self }

@@ -17,9 +17,7 @@ mod buffer;
 pub mod changes;
 mod detail;
 mod fanout;
-#[doc(hidden)]
 pub mod history;
-#[doc(hidden)]
 pub mod html;
 mod json;
 mod lines;

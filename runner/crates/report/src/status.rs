@@ -11,7 +11,6 @@ use runner_core::human::count_noun;
 use runner_core::pipeline::checks;
 use runner_core::terms::Severity;
 
-#[doc(hidden)]
 pub mod diagnosis;
 
 /// A column: its heading, whether it holds numbers, and its rank for being omitted if there is no room (highest first,

@@ -3,7 +3,6 @@
 //! Reads etcd's files as etcd wrote them, trusts nothing in them unchecked, and writes the files from which etcd
 //! starts. `runner-core` decides when a join begins with a copy, and whether the cluster may have the member.
 
-#[doc(hidden)]
 pub mod stored;
 
 mod age;

@@ -75,7 +75,6 @@ pub async fn save(cluster: &EtcdCluster, source: &Source, file: &Path, tell: Tel
 /// # Errors
 ///
 /// Fails if the file cannot be read.
-#[doc(hidden)]
 pub fn is_whole(path: &Path) -> io::Result<bool> {
     let file = File::open(path)?;
     let length = file.metadata()?.len();

@@ -7,6 +7,7 @@
 
 pub use simulation::*;
 
+pub mod overlay;
 pub mod pairs;
 mod policy_feed;
 pub mod rude;

@@ -9,7 +9,7 @@ use crate::{Builder, By, Faults, Incident, Moment, MutationKind, Simulation};
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
-use runner_core::cluster::{Cluster, MemberId, View};
+use runner_core::cluster::{Cluster, Member, MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::history::RecentHistory;
 use runner_core::metrics::{MetricQueries, MetricQuery, MetricsWindow};
@@ -20,6 +20,7 @@ use runner_core::pipeline::{
 };
 use runner_core::summary::{PolicySummary, UnusablePlugin};
 use runner_core::terms::{FailurePolicy, OnApprovalTimeout, Outcome, Seed, Severity, SilentLearner, StaleLearner};
+use runner_core::workflow::{RemovalCondition, plan_removal};
 
 /// The etcd versions that are simulated.
 pub const VERSIONS: [&str; 4] = ["3.4.23", "3.5.35", "3.6.16", "3.7.3"];
@@ -181,6 +182,12 @@ impl World {
     /// Another runner in the same world, with the same plan and a journal of its own.
     pub fn beside(&self, run: &str) -> Self {
         Self::with(self.simulation.clone(), JoinPlan { run: run.to_owned(), ..self.plan.clone() })
+    }
+
+    /// Another runner in the same world, which is to remove this member.
+    pub fn plan_removal(&self, member: Member, condition: RemovalCondition) -> Self {
+        let base = JoinPlan { run: "removal".to_owned(), ..self.plan.clone() };
+        Self::with(self.simulation.clone(), plan_removal(base, member, condition))
     }
 
     /// Lets this much time pass in the cluster. Outside of [`virtually`], it stands still.

@@ -41,7 +41,6 @@ const MAX_POLICY_FILES: u64 = 256 << 20;
 pub(super) const SIGNED_POLICY: &str = "signed-policy.json";
 
 /// A policy's rule files and components, by their paths below the policy's folder.
-#[doc(hidden)]
 pub type PolicyFiles = BTreeMap<String, Vec<u8>>;
 
 #[derive(Serialize, Deserialize)]
@@ -82,7 +81,6 @@ impl Bundle {
     }
 
     /// Also collects these versions, each in the place of the one that has its name.
-    #[doc(hidden)]
     pub fn collect_with_versions(
         store: &Store,
         names: &[String],
@@ -110,7 +108,6 @@ impl Bundle {
     }
 
     /// Creates a bundle with a policy and no accepted plugin.
-    #[doc(hidden)]
     pub fn of_policy(policy: Vec<u8>) -> Self {
         Self::of_parts(vec![(POLICY.to_owned(), policy)])
     }
@@ -123,7 +120,6 @@ impl Bundle {
     }
 
     /// Adds the files that the policy names. Fails with their size if they are too large.
-    #[doc(hidden)]
     pub fn add_policy_files(&mut self, files: &PolicyFiles) -> Result<(), String> {
         let files = files.iter().map(|(path, content)| (path.clone(), STANDARD.encode(content))).collect();
         let part = EncodedFiles { version: POLICY_FILES_VERSION, files };
@@ -188,7 +184,6 @@ impl Loaded {
     }
 
     /// Also returns the files that the policy names.
-    #[doc(hidden)]
     pub fn read_with_files(
         path: &Path,
         key: Option<&PublicKey>,
@@ -218,7 +213,6 @@ impl Loaded {
 }
 
 /// Whether a file at this path, from some folder, lies below that folder and is not hidden.
-#[doc(hidden)]
 pub fn is_below_folder(path: &Path) -> bool {
     let is_plain = |part| {
         matches!(part, Component::CurDir)

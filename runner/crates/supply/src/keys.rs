@@ -60,7 +60,6 @@ impl PublicKey {
     }
 
     /// Parses a public key in PEM.
-    #[doc(hidden)]
     pub fn from_pem(text: &str) -> Result<Self, String> {
         let (label, der) = pem(text)?;
         match label.as_str() {

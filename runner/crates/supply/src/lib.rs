@@ -23,7 +23,6 @@ pub use store::{Change, Store};
 mod bundle;
 mod candidate;
 mod check;
-mod compat;
 mod detached;
 mod difference;
 mod digest;

@@ -83,7 +83,6 @@ struct Versioned {
 impl Entry {
     /// Whether this plugin has another tag or digest of the same repository. If the other one is signed, this one must have the same
     /// signer.
-    #[doc(hidden)]
     pub fn is_other_version_of(&self, other: &Self) -> bool {
         let read_repository = |entry: &Self| entry.source.parse::<Reference>().ok().map(|reference| reference.name());
         let read_key = |entry: &Self| entry.signer.as_ref().map(|signer| signer.key);

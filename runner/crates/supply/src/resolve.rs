@@ -46,7 +46,6 @@ pub fn resolve(source: &str, store: Option<&Store>) -> Result<Resolved, SupplyEr
 
 /// Returns the accepted version with the pinned digest, if `source` can stand for that version, too. A name stands for every
 /// version. A tag or a path stands only for those that came from there, so that a stale pin beside a new tag stays an error.
-#[doc(hidden)]
 pub fn select_pinned(found: Resolved, source: &str, pin: &str, store: Option<&Store>) -> Result<Resolved, SupplyError> {
     let Some(current) = &found.entry else { return Ok(found) };
     let lock = store.map(Store::lock).transpose()?.unwrap_or_default();

@@ -76,7 +76,6 @@ impl Store {
     }
 
     /// Returns the path of the component with this digest. The file is not checked.
-    #[doc(hidden)]
     pub fn locate_component(&self, digest: &Digest) -> PathBuf {
         self.path().join(component_file(digest))
     }
@@ -101,7 +100,7 @@ impl Store {
     }
 
     /// The path of an entry's component. The file is not checked.
-    pub fn component_path(&self, entry: &Entry) -> PathBuf {
+    pub(crate) fn component_path(&self, entry: &Entry) -> PathBuf {
         self.locate_component(&entry.digest)
     }
 

@@ -16,7 +16,6 @@ pub use error::TlsError;
 pub use explain::Explainer;
 use tokio_rustls::rustls::{ConfigBuilder, WantsVerifier};
 use verifier::Verifier;
-#[doc(hidden)]
 pub use verifier::build_verifier;
 
 pub mod pem;
@@ -31,7 +30,6 @@ mod unsupported;
 mod verifier;
 
 /// Returns the cryptography of all TLS connections.
-#[doc(hidden)]
 #[expect(
     deprecated,
     reason = "ring lacks post-quantum key exchange, which no etcd requires; AWS-LC is a far larger C build"

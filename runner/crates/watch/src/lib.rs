@@ -12,7 +12,6 @@ pub use self::overload::Overload;
 pub use self::watcher::{Look, Wanted, Watcher};
 
 mod alert;
-mod compat;
 mod consent;
 mod controller;
 mod host;

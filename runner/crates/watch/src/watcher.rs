@@ -147,7 +147,7 @@ impl Watcher {
 
     /// Reads labels and annotations from these Nodes. Without them, no member has a Node.
     #[must_use]
-    pub fn with_nodes(mut self, nodes: Option<Arc<dyn NodeSource>>) -> Self {
+    pub(crate) fn with_nodes(mut self, nodes: Option<Arc<dyn NodeSource>>) -> Self {
         self.selection = Arc::new(Selection::new(self.wanted.members.clone(), self.wanted.except.clone(), nodes));
         self
     }
@@ -163,7 +163,6 @@ impl Watcher {
     }
 
     /// Looks at the cluster once. `tell` gets a sentence whenever something has changed that an operator should know.
-    #[doc(hidden)]
     pub async fn observe(&mut self, cluster: &dyn Cluster, lock: &dyn JoinLock, tell: &(dyn Fn(String) + Sync)) -> Look {
         let ready = match self.find_ready(cluster, lock, tell).await {
             Ok(ready) => ready,
@@ -233,7 +232,6 @@ impl Watcher {
     }
 
     /// Looks for a voter that has been absent for too long and may lose its place, and calls [`Self::set_lost`].
-    #[doc(hidden)]
     pub async fn find_lost(&mut self, absent: &mut Absent, cluster: &dyn Cluster, tell: &(dyn Fn(String) + Sync)) {
         let voters = self.replaceable();
         absent.find(cluster, &self.known, &self.list, &voters).await;

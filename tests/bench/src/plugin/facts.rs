@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
-use runner::cluster::{Member, MemberId, MemberStatus, MemberView, View};
-use runner::pipeline::Sample;
+use runner_core::cluster::{Member, MemberId, MemberStatus, MemberView, View};
+use runner_core::pipeline::Sample;
 
 const LEADER: MemberId = MemberId(1);
 const CANDIDATE: MemberId = MemberId(4);

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use runner::capabilities::NoCapabilities;
-use runner::event::NullSink;
-use runner::pipeline::{PolicyEngine, Sample, Verdict};
-use runner::plugins::{PluginConfig, PluginSource, Plugins};
+use runner_config::capabilities::NoCapabilities;
+use runner_core::event::NullSink;
+use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
+use runner_host::{PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
 use serde_json::json;
 

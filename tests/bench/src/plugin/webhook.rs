@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use runner::pipeline::Sample;
+use runner_core::pipeline::Sample;
 use serde_json::Value;
 
 use super::{micros, question};

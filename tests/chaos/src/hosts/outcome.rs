@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use etcd_client::GetOptions;
-use runner::cluster::quorum;
+use runner_core::cluster::quorum;
 
 use super::hurt::{Happened, Hurts};
 use super::judge::{Look, is_promoted_by_watcher, require};

@@ -7,11 +7,11 @@ use async_trait::async_trait;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
-use runner::cluster::oracle::{Change, Forecast, Situation};
-use runner::cluster::{Cluster, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Result, View};
-use runner::pipeline::Operation;
-use runner_core::compat::Adapter;
+use runner_core::cluster::oracle::{Change, Forecast, Situation};
+use runner_core::cluster::{Cluster, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Result, View};
+use runner_core::pipeline::Operation;
 use runner_simulated::Faults;
+use runner_simulated::overlay::{Overlaid, Overlay};
 use runner_simulated::world::{VERSIONS, World, virtually};
 
 use super::bound::bounded;
@@ -19,7 +19,7 @@ use crate::tally::Tally;
 
 /// A cluster that tells the truth, except now and then.
 struct Liar {
-    honest: Arc<dyn runner_core::cluster::Cluster>,
+    honest: Arc<dyn Cluster>,
     rng: Mutex<SmallRng>,
     on: Arc<AtomicBool>,
     lies: Arc<AtomicU64>,
@@ -57,7 +57,7 @@ fn over_lies(seed: u64) -> (u64, std::result::Result<Option<bool>, String>) {
     let (switch, count) = (Arc::clone(&on), Arc::clone(&lies));
     world.over(Box::new(move |honest| {
         let rng = Mutex::new(SmallRng::seed_from_u64(seed));
-        Arc::new(Adapter(Box::new(Liar { honest, rng, on: Arc::clone(&switch), lies: Arc::clone(&count) })))
+        Arc::new(Overlaid(Liar { honest, rng, on: Arc::clone(&switch), lies: Arc::clone(&count) }))
     }));
     virtually(async {
         if let Ok(view) = View::read(&*world.cluster(), &world.plan_mut().endpoints).await {
@@ -122,7 +122,15 @@ fn hurt_member(rng: &mut SmallRng, member: &mut Member) {
 }
 
 #[async_trait]
-impl Cluster for Liar {
+impl Overlay for Liar {
+    fn inner(&self) -> &dyn Cluster {
+        &*self.honest
+    }
+
+    async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {
+        self.member_list(endpoint).await
+    }
+
     async fn member_list(&self, endpoint: &str) -> Result<MemberList> {
         let mut list = self.honest.member_list(endpoint).await?;
         if let Some(mut rng) = self.lie() {
@@ -168,32 +176,12 @@ impl Cluster for Liar {
         Ok(status)
     }
 
-    async fn propose(&self, endpoint: &str) -> Result<()> {
-        self.honest.propose(endpoint).await
-    }
-
     async fn add_learner(&self, endpoint: &str, peer_urls: &[String]) -> Result<MemberId> {
         let before = self.honest.member_list(endpoint).await?;
         let id = self.honest.add_learner(endpoint, peer_urls).await?;
         let Some(mut rng) = self.lie() else { return Ok(id) };
         let others = before.members.choose(&mut *rng).map(|member| member.id);
         Ok(others.filter(|_| rng.random()).unwrap_or_else(|| MemberId(number(&mut rng))))
-    }
-
-    async fn promote(&self, endpoint: &str, id: MemberId) -> Result<()> {
-        self.honest.promote(endpoint, id).await
-    }
-
-    async fn remove(&self, endpoint: &str, id: MemberId) -> Result<()> {
-        self.honest.remove(endpoint, id).await
-    }
-
-    async fn linearizable_read(&self, endpoint: &str) -> Result<()> {
-        self.honest.linearizable_read(endpoint).await
-    }
-
-    async fn peer_members(&self, peer_url: &str) -> Result<MemberList> {
-        self.honest.peer_members(peer_url).await
     }
 
     async fn metrics(&self, metrics_url: &str) -> Result<MemberMetrics> {

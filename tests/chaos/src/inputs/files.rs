@@ -5,16 +5,16 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::Arc;
 
-use runner::config::kubeadm::{Documents, NodeKind};
-use runner::config::policy::PolicyFile;
-use runner::config::profile::ProfileFile;
-use runner::launch::{MemberConfig, ProcessConfig, ProcessLauncher};
-use runner::pipeline::{Journal, Launcher};
-use runner::plugins::ComponentNames;
-use runner::seed::Contents;
-use runner::supply::{Loaded, PublicKey, Store};
-use runner::tls::ClientTls;
+use runner_config::kubeadm::{Documents, NodeKind};
+use runner_config::policy::PolicyFile;
+use runner_config::profile::ProfileFile;
+use runner_core::pipeline::{Journal, Launcher};
 use runner_harness::repository;
+use runner_host::ComponentNames;
+use runner_launch::{MemberConfig, ProcessConfig, ProcessLauncher};
+use runner_seed::Contents;
+use runner_supply::{Loaded, PublicKey, Store};
+use runner_tls::ClientTls;
 
 use super::journals::Prefixes;
 use super::mutate::Mutation;
@@ -45,9 +45,9 @@ pub(super) fn kinds(seeds: &Seeds) -> Vec<Kind> {
         }),
         kind("profile", all(&["runner/profiles"], "toml"), |p| ProfileFile::read(p).map(drop).map_err(|e| e.to_string())),
         kind("scenarios", all(&["plugins/webhook/scenarios", "plugins/peer-network/scenarios"], "yaml"), |p| {
-            runner::scenario::read(p).map(drop).map_err(|e| e.to_string())
+            runner_devkit::scenario::read(p).map(drop).map_err(|e| e.to_string())
         }),
-        kind("recording", vec![seeds.recording.clone()], |p| runner::recording::read(p).map(drop)),
+        kind("recording", vec![seeds.recording.clone()], |p| runner_devkit::recording::read(p).map(drop)),
         kind("lock of plugins", vec![seeds.lock.clone()], lock),
         kind("public key", all(&["tests/e2e/tests/supply/keys"], "pub"), |p| {
             PublicKey::read(p).map(drop).map_err(|e| e.to_string())
@@ -57,7 +57,7 @@ pub(super) fn kinds(seeds: &Seeds) -> Vec<Kind> {
             ComponentNames::of("plugin", &fs::read(p).unwrap_or_default()).map(drop).map_err(|e| e.to_string())
         }),
         kind("component, compiled", vec![seeds.component.clone()], |p| {
-            runner::plugins::inspect(p).map(drop).map_err(|e| e.to_string())
+            runner_host::inspect(p).map(drop).map_err(|e| e.to_string())
         }),
         kind("certificate", vec![seeds.certificate.clone()], |p| {
             ClientTls { ca: Some(p.to_owned()), ..ClientTls::default() }.load().map(drop).map_err(|e| e.to_string())

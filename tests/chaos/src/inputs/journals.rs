@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use runner::pipeline::{Journal, JournalState};
+use runner_core::pipeline::{Journal, JournalState};
 
 /// The states of a journal after each of its whole lines, and before the first one.
 pub struct Prefixes(Vec<JournalState>);

@@ -5,9 +5,9 @@ use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::sync::Arc;
 
-use runner::cluster::Cluster as _;
-use runner::cluster::etcd::EtcdCluster;
-use runner::supply::{Access, Candidate, Digest, FetchSpec};
+use runner_core::cluster::Cluster as _;
+use runner_etcd::EtcdCluster;
+use runner_supply::{Access, Candidate, Digest, FetchSpec};
 use serde_json::json;
 
 use super::mutate::Mutation;

@@ -3,9 +3,9 @@
 
 use std::time::{Duration, Instant};
 
-use runner::cluster::etcd::EtcdCluster;
-use runner::cluster::oracle::{Answer, Change, Forecast, Link, Situation};
-use runner::cluster::{Cluster, ClusterError, MemberId, Reason, View, quorum};
+use runner_core::cluster::oracle::{Answer, Change, Forecast, Link, Situation};
+use runner_core::cluster::{Cluster, ClusterError, MemberId, Reason, View, quorum};
+use runner_etcd::EtcdCluster;
 use runner_harness::{EtcdBinary, RealCluster, RealMember, Tls, eventually, free_port};
 
 use super::ELECTION;
@@ -299,7 +299,7 @@ impl Trial {
     /// Returns the cluster as runner sees it. If `leads` is false, another voter than the leader is asked.
     async fn situation(&self, leads: bool) -> Situation {
         let seen = async || {
-            let view = View::observe(&self.etcd, &self.cluster.endpoints()).await.map_err(|e| e.to_string())?;
+            let view = View::read(&self.etcd, &self.cluster.endpoints()).await.map_err(|e| e.to_string())?;
             view.membership_endpoint().map(drop).map_err(|e| e.to_string())?;
             Ok::<_, String>(view)
         };

@@ -4,13 +4,13 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use runner::cluster::etcd::{CONNECT_TIMEOUT, EtcdCluster, READ_TIMEOUT};
-use runner::cluster::{Alarm, AlarmKind, Class, Cluster, ClusterError, MemberId, Reason};
-use runner::pki::{NodeNames, Pki};
-use runner::tls::ClientTls;
+use runner_core::cluster::{Alarm, AlarmKind, Class, Cluster, ClusterError, MemberId, Reason};
+use runner_etcd::{CONNECT_TIMEOUT, EtcdCluster, READ_TIMEOUT};
 use runner_harness::{
     ClientFiles, RealCluster, RealMember, Scratch, Tls, etcd_versions, eventually, every_minor, free_port, newest, write_ca,
 };
+use runner_tls::ClientTls;
+use runner_tls::pki::{NodeNames, Pki};
 use tonic::Code;
 
 /// Longer than any wait in this file takes, even on a machine that is busy with other tests.

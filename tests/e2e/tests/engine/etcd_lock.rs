@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use runner::cluster::etcd::{EtcdCluster, EtcdLock, LEASE_TTL};
-use runner::pipeline::JoinLock;
+use runner_core::pipeline::JoinLock;
+use runner_etcd::{EtcdCluster, EtcdLock, LEASE_TTL};
 use runner_harness::{RealCluster, SOON, Tls, eventually, minors_of_tier, newest};
 
 fn lock(cluster: &Arc<EtcdCluster>, run: &str) -> EtcdLock {

@@ -7,13 +7,13 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use etcd_client::{Client, MemberAddOptions};
-use runner::cluster::MemberId;
-use runner::launch::{ArgOrigin, MemberConfig, MemberExit, MemberTls, ProcessConfig, ProcessLauncher, has_flag, has_gate};
-use runner::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running};
+use runner_core::cluster::MemberId;
+use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running};
 use runner_harness::{
     EtcdBinary, RealCluster, Scratch, Tls, etcd_versions, eventually, every_minor, free_port, in_a_process_of_its_own,
     minors_of_tier, newest, versions_of_tier, write_member,
 };
+use runner_launch::{ArgOrigin, MemberConfig, MemberExit, MemberTls, ProcessConfig, ProcessLauncher, has_flag, has_gate};
 use rustix::process::{Pid, Signal, getpid, kill_process};
 
 const SOON: Duration = Duration::from_secs(60);

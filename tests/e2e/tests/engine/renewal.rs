@@ -4,11 +4,11 @@ use std::fs;
 use std::net::TcpStream;
 use std::path::Path;
 
-use runner::pipeline::{Journal, JournalState, Record};
-use runner::tls::{ClientTls, pem};
+use runner_core::pipeline::{Journal, JournalState, Record};
 use runner_harness::{
     EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Tls, every_minor, newest, running_on, set_ca_end, write_node,
 };
+use runner_tls::{ClientTls, pem};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tokio_rustls::rustls::ClientConnection;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use runner::cluster::MemberId;
-use runner::cluster::etcd::EtcdCluster;
-use runner::pipeline::Source;
+use runner_core::cluster::MemberId;
+use runner_core::pipeline::Source;
+use runner_etcd::EtcdCluster;
 use runner_harness::{RealCluster, Tls, of_minor};
 use tokio::sync::Notify;
 
@@ -31,10 +31,10 @@ async fn a_new_alarm_ends_the_copy_and_an_old_one_does_not() {
         begun.notified().await;
         cluster.raise_nospace(0).await;
     };
-    let (saved, ()) = tokio::join!(runner::seed::save(&client, &source, &file, &slow_down), raise_alarm);
+    let (saved, ()) = tokio::join!(runner_seed::save(&client, &source, &file, &slow_down), raise_alarm);
     let problem = saved.expect_err("the copy goes on after the alarm");
     assert!(problem.message.contains("NOSPACE") && problem.message.contains("GiB"), "{problem}");
     assert!(!file.exists());
 
-    runner::seed::save(&client, &source, &file, &|_, _| {}).await.expect("a full database can be saved");
+    runner_seed::save(&client, &source, &file, &|_, _| {}).await.expect("a full database can be saved");
 }

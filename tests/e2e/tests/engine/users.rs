@@ -4,8 +4,8 @@ use std::pin::pin;
 
 use etcd_client::Client;
 use futures::poll;
-use runner::cluster::etcd::EtcdCluster;
-use runner::cluster::{Cluster, Reason};
+use runner_core::cluster::{Cluster, Reason};
+use runner_etcd::EtcdCluster;
 use runner_harness::{CHEAP_LOGIN_FLAG, Finished, SOON, Spawned, Stage, minors_of_tier, newest};
 use serde_json::Value;
 

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use runner::cluster::etcd::{EtcdCluster, EtcdLock};
-use runner::pipeline::{Absent, observe_led, remove_absent};
+use runner_core::pipeline::{Absent, observe_led};
+use runner_etcd::EtcdCluster;
 use runner_harness::{Node, RealCluster, SOON, Spawned, Stage, Tls, eventually, newest};
 use rustix::process::Signal;
 
@@ -215,10 +215,10 @@ async fn a_cluster_that_is_away_is_waited_for() {
     stop(watcher).await;
 }
 
-/// A learner that was added and never started is found and removed, but not while something listens on its peer port: an
+/// A learner that was added and never started is found, but not while something listens on its peer port: an
 /// etcd that loads a large database does that, and answers nothing.
 #[tokio::test]
-async fn a_learner_that_nobody_starts_is_removed() {
+async fn a_learner_that_nobody_starts_is_found() {
     let cluster = RealCluster::start(3, &newest(), Tls::Off).await;
     let (learner, _) = cluster.add_by_hand("by-hand").await;
     let port = learner.peer_url.rsplit(':').next().expect("a port");
@@ -229,7 +229,7 @@ async fn a_learner_that_nobody_starts_is_removed() {
         let view = observe_led(&*etcd, &endpoints).await.expect("it answers");
         let (list, learners): (_, Vec<_>) = (view.list(), view.list().learners().cloned().collect());
         assert_eq!(learners.len(), 1);
-        unstarted.look(&*etcd, &view.endpoints(), &list, &learners).await.ok_or("not found")
+        unstarted.find(&*etcd, &view.endpoints(), &list, &learners).await.ok_or("not found")
     };
     let began = Instant::now();
     while began.elapsed() < Duration::from_secs(12) {
@@ -238,11 +238,7 @@ async fn a_learner_that_nobody_starts_is_removed() {
     }
     drop(loads);
     let found = eventually("nobody runs it", SOON, look).await;
-    let lock = EtcdLock::new(Arc::clone(&etcd), "a run".to_owned(), "watcher".to_owned());
-    remove_absent(&*etcd, &lock, &endpoints, &found, &Default::default()).await.expect("it goes");
-    assert_eq!(voters(&cluster).await, ["m1", "m2", "m3"]);
-    let gone = remove_absent(&*etcd, &lock, &endpoints, &found, &Default::default()).await.expect_err("it is gone");
-    assert!(gone.message.contains("was removed by somebody else"), "{gone:?}");
+    assert_eq!(found.peer_urls, [learner.peer_url.as_str()]);
 }
 
 /// A node may need minutes until it can start its member. The first message shows the loop's

@@ -17,7 +17,7 @@ async fn set() -> (Stage, KubeApi) {
         "apiVersion": "v1", "kind": "Pod", "spec": { "nodeName": "m1" },
         "metadata": {
             "name": "etcd-m1", "namespace": "kube-system", "labels": { "component": "etcd", "tier": "control-plane" },
-            "annotations": { runner::kubernetes::ADVERTISE_CLIENT_URLS: stage.cluster.endpoints()[0] },
+            "annotations": { runner_kubernetes::ADVERTISE_CLIENT_URLS: stage.cluster.endpoints()[0] },
         },
     }));
     (stage, api)

@@ -309,7 +309,7 @@ async fn plain_vms() {
 /// Writes a profile that makes the plugin `version-window` mandatory and has these further lines.
 fn binding(stage: &Stage, more: &str) -> PathBuf {
     let window = guest("version-window");
-    let digest = runner::plugins::digest_of(&window).expect("a component");
+    let digest = runner_host::digest_of(&window).expect("a component");
     let path = stage.cluster.scratch.join("acme/profile.toml");
     write_profile(
         &path,

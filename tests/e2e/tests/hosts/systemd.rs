@@ -3,13 +3,13 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use runner::cluster::MemberId;
-use runner::launch::{SystemdConfig, SystemdLauncher};
-use runner::pipeline::{Identity, Launcher as _, MemberSpec};
+use runner_core::cluster::MemberId;
+use runner_core::pipeline::{Identity, Launcher as _, MemberSpec};
 use runner_harness::{
     EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Stage, Systemd, Tls, assert_serves, at_once, eventually,
     minors_of_tier, newest, of_minor,
 };
+use runner_launch::{SystemdConfig, SystemdLauncher};
 use rustix::process::Signal;
 
 fn launching(systemd: &Systemd, mut command: Command) -> Command {

@@ -3,9 +3,9 @@
 use std::process::Command;
 use std::sync::Arc;
 
-use runner::cluster::etcd::{EtcdCluster, EtcdLock};
-use runner::pipeline::JoinLock as _;
+use runner_core::pipeline::JoinLock as _;
 use runner_core::refusal::Code;
+use runner_etcd::{EtcdCluster, EtcdLock};
 use runner_harness::{
     EtcdBinary, Family, Finished, Host, Network, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Tls, at_once,
     eventually, find_etcdutl, in_a_network_of_its_own, newest, note, of_minor,

@@ -3,8 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use runner::capabilities::{CapabilityProvider, HostContext, HostError, HostRequest, HostResponse, SystemProvider};
-use runner::grants::{Grants, KubernetesGrant, SecretSource};
+use runner_capabilities::{HostContext, SystemProvider};
+use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse};
+use runner_config::grants::{Grants, KubernetesGrant, SecretSource};
 use runner_harness::{InjectedFault, KubeApi, Scratch};
 use serde_json::{Value, json};
 

@@ -5,8 +5,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use runner::plugins::Builtin;
 use runner_harness::{Finished, SOON, Scratch, Spawned, Stage, Tls, compiled_cache, newest, repository, runner_bin};
+use runner_host::Builtin;
 use serde_json::{Value, json};
 
 async fn run_in(scratch: &Scratch, line: &str) -> Finished {

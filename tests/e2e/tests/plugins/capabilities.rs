@@ -6,14 +6,15 @@ use std::net::TcpListener;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use runner::capabilities::{CapabilityProvider, HostContext, SystemProvider};
-use runner::cluster::etcd::EtcdCluster;
-use runner::event::NullSink;
-use runner::grants::{Capability, Grants};
-use runner::pipeline::{FaultKind, Finding, PolicyEngine};
-use runner::plugins::{Limits, PluginConfig, PluginSource, Plugins};
-use runner::tls::ClientTls;
+use runner_capabilities::{HostContext, SystemProvider};
+use runner_config::capabilities::CapabilityProvider;
+use runner_config::grants::{Capability, Grants};
+use runner_core::event::NullSink;
+use runner_core::pipeline::{FaultKind, Finding, PolicyEngine};
+use runner_etcd::EtcdCluster;
 use runner_harness::{ClusterOptions, EtcdBinary, RealCluster, Tls, compiled_plugins, facts, guest, newest};
+use runner_host::{Limits, PluginConfig, PluginSource, Plugins};
+use runner_tls::ClientTls;
 use serde_json::{Value, json};
 
 /// The longest time for anything in this file, on a machine that is busy with other tests.

@@ -4,14 +4,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use runner::Problem;
-use runner::capabilities::{HostContext, SystemProvider};
-use runner::cluster::View;
-use runner::event::NullSink;
-use runner::grants::{Grants, KubernetesGrant, ProbesGrant};
-use runner::pipeline::{Finding, Newcomer, PolicyEngine};
-use runner::plugins::{Limits, PluginConfig, PluginSource, Plugins};
+use runner_capabilities::{HostContext, SystemProvider};
+use runner_config::grants::{Grants, KubernetesGrant, ProbesGrant};
+use runner_core::Problem;
+use runner_core::cluster::View;
+use runner_core::event::NullSink;
+use runner_core::pipeline::{Finding, Newcomer, PolicyEngine};
 use runner_harness::{KubeApi, Scratch, compiled_plugins, guest, write_ca, write_member};
+use runner_host::{Limits, PluginConfig, PluginSource, Plugins};
 use serde_json::{Value, json};
 
 /// The longest time for a guest's questions, on a machine that is busy with other tests.
@@ -23,7 +23,7 @@ fn view() -> Arc<View> {
         members: Vec::new(),
         leader: None,
         alarms: Vec::new(),
-        observed_at: runner::clock::now(),
+        observed_at: runner_core::clock::now(),
         silent: Vec::new(),
     })
 }

@@ -9,14 +9,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use flate2::read::GzDecoder;
-use runner::capabilities::{NoCapabilities, SystemProvider};
-use runner::event::{Event, EventKind, NullSink};
-use runner::pipeline::{PolicyEngine, Verdict};
-use runner::plugins::{PluginConfig, PluginSource, Plugins, StandalonePlugin};
-use runner::scenario;
-use runner::terms::Step;
+use runner_capabilities::SystemProvider;
+use runner_config::capabilities::NoCapabilities;
+use runner_core::event::{Event, EventKind, NullSink};
+use runner_core::pipeline::{PolicyEngine, Verdict};
+use runner_core::terms::Step;
+use runner_devkit::scenario;
 use runner_harness::compiled_plugins;
 use runner_harness::facts::{CANDIDATE, newcomer, view, window};
+use runner_host::{PluginConfig, PluginSource, Plugins, StandalonePlugin};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 

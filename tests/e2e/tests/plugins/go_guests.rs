@@ -7,17 +7,17 @@ use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use runner::Problem;
-use runner::authoring::{Language, Project, build, create};
-use runner::capabilities::SystemProvider;
-use runner::cluster::MemberId;
-use runner::event::{Event, EventKind, EventSink};
-use runner::grants::Grants;
-use runner::pipeline::{Answer, FaultKind, Finding, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
-use runner::plugins::{Limits, PluginConfig, PluginSource, Plugins, Role, inspect_cached};
-use runner::terms::Step;
+use runner_capabilities::SystemProvider;
+use runner_config::grants::Grants;
+use runner_core::Problem;
+use runner_core::cluster::MemberId;
+use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::pipeline::{Answer, FaultKind, Finding, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
+use runner_core::terms::Step;
+use runner_devkit::authoring::{Language, Project, build, create};
 use runner_harness::facts::view_of;
 use runner_harness::{compiled_cache, compiled_plugins, guest, runner_bin};
+use runner_host::{Limits, PluginConfig, PluginSource, Plugins, Role, inspect_cached};
 use serde_json::{Value, json};
 
 use crate::authoring::call_facts;
@@ -42,7 +42,7 @@ fn newcomer() -> Newcomer {
 
 fn window(lags: &[u64]) -> Arc<[Sample]> {
     let sample = |lag: &u64| Sample {
-        at: runner::clock::now(),
+        at: runner_core::clock::now(),
         leader_index: 1000 + lag,
         applied_index: 1000,
         leader: Some(MemberId(1)),

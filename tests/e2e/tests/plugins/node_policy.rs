@@ -86,7 +86,7 @@ async fn override_passes_a_broken_policy_but_not_a_profile() {
     let banned = remove(&broken, &id, &["--override-policy", "urgent", "--profile", &ban]).await.expect_code(2);
     assert!(banned.stderr.contains("call the vendor"), "{}", banned.stderr);
 
-    let digest = runner::plugins::digest_of("builtin:cel-rules".as_ref()).unwrap();
+    let digest = runner_host::digest_of("builtin:cel-rules".as_ref()).unwrap();
     let mandatory = write_profile(&format!(
         "[[plugins]]\nname = \"vendor\"\nsource = \"builtin:cel-rules\"\ndigest = \"{digest}\"\noperations = [\"remove\"]\n\
          settings = {{ checks = [{{ expression = \"false\" }}] }}\n"

@@ -180,7 +180,7 @@ async fn a_profiles_plugins_are_asked_and_cannot_be_overridden() {
     let scratch = Scratch::new();
     let write_profile = |more: &str| {
         let window = guest("version-window");
-        let digest = runner::plugins::digest_of(&window).expect("a component");
+        let digest = runner_host::digest_of(&window).expect("a component");
         let text = format!(
             "apiVersion = \"runner.dev/v1alpha1\"\nname = \"acme\"\n[[plugins]]\nname = \"window\"\nsource = \"{}\"\n\
              digest = \"{digest}\"\nsettings = {{ minimum = \"3.6.0\" }}\n{more}",

@@ -8,13 +8,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use jiff::{Timestamp, ToSpan};
-use runner::capabilities::{
-    CapabilityProvider, Certificate, ClockOffset, HostContext, HostError, HostRequest, HostResponse, SystemProvider,
-};
-use runner::cluster::etcd::EtcdCluster;
-use runner::grants::{Grants, ProbesGrant};
-use runner::tls::ClientTls;
+use runner_capabilities::{HostContext, SystemProvider};
+use runner_config::capabilities::{CapabilityProvider, Certificate, ClockOffset, HostError, HostRequest, HostResponse};
+use runner_config::grants::{Grants, ProbesGrant};
+use runner_etcd::EtcdCluster;
 use runner_harness::{ClientFiles, RealCluster, Scratch, Tls, minors_of_tier, newest};
+use runner_tls::ClientTls;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// Answers a plugin with these grants. The grants are checked first, as the host does it.

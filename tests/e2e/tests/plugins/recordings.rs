@@ -8,14 +8,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use runner::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, HttpResponse, Space};
-use runner::event::{Event, EventKind, EventSink};
-use runner::grants::Grants;
-use runner::pipeline::PolicyEngine;
-use runner::plugins::{PluginConfig, PluginSource, Plugins, StandalonePlugin};
-use runner::recording::{self, FileRecorder, Recording};
-use runner::terms::Step;
+use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, HttpResponse, Space};
+use runner_config::grants::Grants;
+use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::pipeline::PolicyEngine;
+use runner_core::terms::Step;
+use runner_devkit::recording::{self, FileRecorder, Recording};
 use runner_harness::{Finished, Node, Scratch, Spawned, Tls, compiled_cache, compiled_plugins, guest, newest};
+use runner_host::{PluginConfig, PluginSource, Plugins, StandalonePlugin};
 use serde_json::{Value, json};
 
 /// The longest time for a join: the machine may be busy with other tests, and a Python guest may have to be compiled

@@ -10,18 +10,19 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use runner::Problem;
-use runner::capabilities::{CapabilityProvider, HostContext, NoCapabilities, SystemProvider};
-use runner::cluster::View;
-use runner::cluster::etcd::EtcdCluster;
-use runner::event::{Event, EventKind, NullSink};
-use runner::pipeline::{Finding, Newcomer, PolicyEngine, Severity, Verdict};
-use runner::plugins::{PluginConfig, PluginSource, Plugins, Role, StandalonePlugin, inspect_cached};
-use runner::scenario;
-use runner::terms::{Outcome, RunKind};
-use runner::tls::ClientTls;
+use runner_capabilities::{HostContext, SystemProvider};
+use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
+use runner_core::Problem;
+use runner_core::cluster::View;
+use runner_core::event::{Event, EventKind, NullSink};
+use runner_core::pipeline::{Finding, Newcomer, PolicyEngine, Severity, Verdict};
+use runner_core::terms::{Outcome, RunKind};
+use runner_devkit::scenario;
+use runner_etcd::EtcdCluster;
 use runner_harness::facts::{CANDIDATE, newcomer, view, window};
 use runner_harness::{ClientFiles, RealCluster, Scratch, Tls, compiled_plugins, newest, write_ca, write_member};
+use runner_host::{PluginConfig, PluginSource, Plugins, Role, StandalonePlugin, inspect_cached};
+use runner_tls::ClientTls;
 use serde_json::{Value, json};
 
 /// Every reference plugin: its roles, and the capabilities that it imports.

@@ -4,13 +4,13 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use runner::Problem;
-use runner::capabilities::NoCapabilities;
-use runner::cluster::{ClusterError, Member, MemberId, MemberView, Reason, View};
-use runner::event::NullSink;
-use runner::pipeline::{PolicyEngine, Sample, Verdict};
-use runner::plugins::{PluginConfig, PluginSource, Plugins};
+use runner_config::capabilities::NoCapabilities;
+use runner_core::Problem;
+use runner_core::cluster::{ClusterError, Member, MemberId, MemberView, Reason, View};
+use runner_core::event::NullSink;
+use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
 use runner_harness::{compiled_plugins, find_guest, guest};
+use runner_host::{PluginConfig, PluginSource, Plugins};
 use serde_json::{Value, json};
 
 /// Returns the examples: those that the set-up builds, and Go's if it was built.

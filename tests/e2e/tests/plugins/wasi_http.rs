@@ -4,12 +4,13 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use runner::capabilities::{CapabilityProvider, NoCapabilities, SystemProvider};
-use runner::event::{Event, EventKind, EventSink};
-use runner::pipeline::{FaultKind, PluginFault, PolicyEngine};
-use runner::plugins::{Limits, PluginConfig, PluginSource, Plugins, StandalonePlugin};
-use runner::recording::{self, FileRecorder, Recording};
+use runner_capabilities::SystemProvider;
+use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
+use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::pipeline::{FaultKind, PluginFault, PolicyEngine};
+use runner_devkit::recording::{self, FileRecorder, Recording};
 use runner_harness::{SOON, Scratch, compiled_plugins, facts, guest};
+use runner_host::{Limits, PluginConfig, PluginSource, Plugins, StandalonePlugin};
 use serde_json::{Value, json};
 
 use crate::capabilities::server;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use runner::config::kubeadm::{Documents, NodeKind};
+use runner_config::kubeadm::{Documents, NodeKind};
 use runner_harness::{Parts, Scratch};
 use serde_json::{Value, json};
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use runner::cluster::remedy::Remedy;
+use runner_core::cluster::remedy::Remedy;
 use runner_harness::{ControlPlane, Finished, SOON, Spawned, eventually};
 use rustix::process::Signal;
 

@@ -6,8 +6,8 @@ use std::fs;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
-use runner::supply::Digest;
 use runner_harness::{Finished, SOON, Scratch, Spawned, runner_bin};
+use runner_supply::Digest;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};

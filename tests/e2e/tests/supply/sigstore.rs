@@ -6,8 +6,8 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use runner::supply::Digest;
 use runner_harness::{Registry, SOON, Scratch, Spawned, Tls};
+use runner_supply::Digest;
 use serde_json::{Value, json};
 
 use crate::registries::{Answer, ok, pull, serving, status};

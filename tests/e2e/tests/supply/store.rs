@@ -433,7 +433,7 @@ async fn two_runners_do_not_change_a_store_at_once() {
     let place = Place::new();
     let file = place.copy("version-window", "a.wasm");
     place.done(&["plugin", "add", &file]).await;
-    let store = runner::supply::Store::open(&place.store()).unwrap().unwrap();
+    let store = runner_supply::Store::open(&place.store()).unwrap().unwrap();
     let change = store.change().unwrap();
     assert!(place.refused(&["plugin", "remove", "a"]).await.contains("another runner is changing the plugin store"));
     drop(change);

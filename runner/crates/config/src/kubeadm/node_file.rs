@@ -12,7 +12,6 @@ const LABELS_FLAG: &str = "node-labels";
 
 /// What a node's configuration file says.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct NodeFile {
     /// The documents that concern the node's member.
     pub documents: Documents,
@@ -24,7 +23,6 @@ pub struct NodeFile {
 
 /// What names the cluster that a node joins. Has no token.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Discovery {
     /// An API server's `HOST:PORT`.
     pub endpoint: Option<String>,

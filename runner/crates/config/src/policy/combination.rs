@@ -10,7 +10,6 @@ use super::watch::Watch;
 impl Spec {
     /// Returns what two policies say together, without their plugins and backups. The stricter gate and the longer timeout count, and
     /// otherwise the first policy that says anything. `usual` is the gate of a policy that sets none.
-    #[doc(hidden)]
     #[must_use]
     pub fn combine(self, other: &Self, usual: pipeline::Gate) -> Self {
         let gate = self.gate.over(usual).tighten(other.gate.over(usual));

@@ -109,7 +109,6 @@ impl PolicyFile {
     /// # Errors
     ///
     /// Fails for a value that JSON lacks.
-    #[doc(hidden)]
     pub fn to_canonical_json(&self) -> Result<String, Diagnostic> {
         let mut value: serde_json::Value = self.document.decode(&self.path)?;
         value.sort_all_objects();
@@ -117,7 +116,6 @@ impl PolicyFile {
     }
 
     /// Returns the metrics that the entry of plugin number `plugin` (from 0) names.
-    #[doc(hidden)]
     pub fn list_metrics(&self, plugin: usize) -> MetricQueries {
         self.metrics.get(plugin).cloned().unwrap_or_default()
     }

@@ -43,7 +43,6 @@ pub struct Watch {
 
 impl Watch {
     /// The default of `voters`.
-    #[doc(hidden)]
     pub const USUAL_VOTERS: u16 = 3;
 
     /// Returns the key of an invalid value and what is wrong with it, or `None` if all are valid.

@@ -24,7 +24,6 @@ pub(super) const KEYS: &[ExtraKey] = &[
 
 /// What a profile sets with those keys.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Additions {
     /// The name under which users call the program.
     pub program_name: Option<String>,

@@ -12,7 +12,6 @@ pub(super) const TABLE: &str = "certificates";
 /// Files that replace those of the pki folder. The keys are named after etcd's flags.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-#[non_exhaustive]
 pub struct CertificateFiles {
     /// The CA.
     pub trusted_ca_file: Option<AbsolutePath>,

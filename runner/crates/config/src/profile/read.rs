@@ -25,7 +25,6 @@ pub struct ProfileFile {
     /// The table `[certificates]`. It is not in [`Profile`], which other programs build field by field.
     pub certificates: CertificateFiles,
     /// The other keys that [`Profile`] lacks.
-    #[doc(hidden)]
     pub additions: Additions,
     /// Those of each plugin entry.
     metrics: Vec<MetricQueries>,
@@ -70,7 +69,6 @@ impl ProfileFile {
     }
 
     /// Returns the metrics that the entry of plugin number `plugin` (from 0) names.
-    #[doc(hidden)]
     pub fn list_metrics(&self, plugin: usize) -> MetricQueries {
         self.metrics.get(plugin).cloned().unwrap_or_default()
     }

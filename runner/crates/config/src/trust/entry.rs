@@ -14,7 +14,6 @@ const PEM_START: &str = "-----BEGIN";
 /// What a node allows the policies that one key has signed.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[non_exhaustive]
 pub struct TrustEntry {
     /// The public key: the path of a PEM file, or the PEM itself.
     pub key: String,

@@ -19,7 +19,6 @@ const HOW_TO_BEGIN: &str =
 
 /// A file with trust entries.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct TrustFile {
     /// Its entries, with absolute paths.
     pub entries: Vec<TrustEntry>,

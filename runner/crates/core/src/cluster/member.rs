@@ -59,7 +59,6 @@ impl Member {
     }
 
     /// Whether the word is the member's name, one of its URLs, or the name or address of its node.
-    #[doc(hidden)]
     pub fn is_on_node(&self, word: &str) -> bool {
         // k3s and RKE2 append eight hex digits to the node's name.
         let is_suffix = |suffix: &str| suffix.len() == 8 && suffix.chars().all(|c| c.is_ascii_hexdigit());

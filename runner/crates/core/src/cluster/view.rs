@@ -60,14 +60,12 @@ impl View {
     ///
     /// Fails if no known endpoint leads to a member list, with the error that says most; if the endpoints belong to two
     /// clusters, as either could be meant; and if no leader can be reached.
-    #[doc(hidden)]
     pub async fn read(cluster: &dyn Cluster, known: &[String]) -> Result<Self> {
         Self::read_cluster(cluster, known, None).await
     }
 
     /// Like [`Self::read`]. If the cluster's id is given in `only`, endpoints of other clusters count as
     /// silent.
-    #[doc(hidden)]
     pub async fn read_cluster(cluster: &dyn Cluster, known: &[String], only: Option<u64>) -> Result<Self> {
         let Found { reference, answers: told, silent } = find(cluster, known, only).await?;
         let splits = join_all(told.iter().map(|(endpoint, status)| reference.detect_split(cluster, endpoint, status))).await;
@@ -175,7 +173,6 @@ impl View {
     }
 
     /// Returns the leader's status, if the leader has answered.
-    #[doc(hidden)]
     pub fn get_leader_status(&self) -> Option<&MemberStatus> {
         self.leader_view()?.status.as_ref().ok()
     }

@@ -91,7 +91,6 @@ pub struct Known {
 
 /// The state of a cluster, and the causes of what is wrong with it.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Diagnosis {
     /// The members, or `None` if none has answered. Without a quorum, the list may be outdated.
     pub view: Option<View>,
@@ -114,7 +113,6 @@ pub struct Diagnosis {
 /// One thing that is wrong.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Cause {
     /// A stable identifier in kebab-case.
     pub code: String,

@@ -9,7 +9,6 @@ use crate::terms::Outcome;
 
 /// The member whose database is saved.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct SnapshotSource {
     /// The member.
     pub source: Source,

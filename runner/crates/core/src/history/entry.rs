@@ -42,7 +42,6 @@ words! {
 /// What one run has changed, or what was found to have changed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HistoryEntry {
     /// What the entry is about.
     pub operation: EntryKind,

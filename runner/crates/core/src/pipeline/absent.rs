@@ -14,7 +14,6 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::clock::Moment;
 use crate::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberStatus, Result};
 use crate::overload::attend;
-use crate::unchecked;
 
 /// How often a member is looked at.
 const EVERY: Duration = Duration::from_secs(5);
@@ -79,7 +78,6 @@ impl Absent {
     ///
     /// After a long pause between two looks, every member gets its time again, also if this machine was suspended.
     /// A pause of more than 20 s does not count, and neither does a look during which this process was held up.
-    #[doc(hidden)]
     pub async fn find(
         &mut self,
         cluster: &dyn Cluster,
@@ -139,13 +137,11 @@ impl Absent {
     }
 
     /// Returns what the last look found of this member, or `None` if the leader did not tell.
-    #[doc(hidden)]
     pub fn presence(&self, id: MemberId) -> Option<Presence> {
         self.presence.get(&id).copied()
     }
 
     /// Says what this means for a voter, as the rest of a sentence that begins with its name.
-    #[doc(hidden)]
     pub fn describe(&self, presence: Presence) -> String {
         let text = match presence {
             Presence::Answers => "works again",
@@ -168,13 +164,11 @@ impl Absent {
     }
 
     /// Whether this member was absent at the last look.
-    #[doc(hidden)]
     pub fn has(&self, id: MemberId) -> bool {
         self.silent.contains_key(&id)
     }
 
     /// Whether this member had been absent for long enough at the last look.
-    #[doc(hidden)]
     pub fn for_long(&self, id: MemberId) -> bool {
         self.silent.get(&id).is_some_and(|silent| *silent >= self.after)
     }
@@ -204,13 +198,13 @@ impl Returns {
         let now = Arc::clone(&looked);
         let was_listening = Arc::new(AtomicBool::new(false));
         let first_look = Arc::clone(&was_listening);
-        let task = AbortOnDropHandle::new(tokio::spawn(unchecked::collect(async move {
+        let task = AbortOnDropHandle::new(tokio::spawn(async move {
             first_look.store(listens(&*cluster, &member).await, Ordering::Relaxed);
             while !runs(&*cluster, &endpoints, &member).await {
                 *now.lock() = Moment::present();
                 sleep(EVERY).await;
             }
-        })));
+        }));
         Self { task, looked, was_listening }
     }
 

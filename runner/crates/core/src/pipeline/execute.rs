@@ -13,7 +13,6 @@ use super::{JoinPlan, Services, history, steps, summary};
 use crate::event::{Event, EventKind};
 use crate::printed_command::render_plainly;
 use crate::terms::{RunKind, Step};
-use crate::unchecked;
 
 /// What a run is to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +39,7 @@ pub async fn execute(
     journal: Journal,
     interrupt: Interrupt,
 ) -> Conclusion {
-    unchecked::collect(Box::pin(execute_workflow(started, operation, plan, setup, services, journal, interrupt))).await
+    Box::pin(execute_workflow(started, operation, plan, setup, services, journal, interrupt)).await
 }
 
 async fn execute_workflow(

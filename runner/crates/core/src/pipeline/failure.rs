@@ -140,7 +140,6 @@ impl fmt::Display for Failure {
 
 impl Problem {
     /// Turns the problem into a failure with this outcome.
-    #[doc(hidden)]
     pub fn into_failure(self, outcome: Outcome) -> Failure {
         Failure::new(outcome, self)
     }

@@ -294,7 +294,6 @@ impl Journal {
     }
 
     /// Reads a finished run's journal, but leaves out its plan and its set-up if those are large. Returns `None` if it cannot be read.
-    #[doc(hidden)]
     pub fn skim(path: &Path) -> Option<JournalState> {
         let size = fs::symlink_metadata(path).ok().filter(fs::Metadata::is_file)?.len();
         if let Some(start) = size.checked_sub(KEPT) {
@@ -330,7 +329,6 @@ impl Journal {
     }
 
     /// Whether the run has paused between its promotion and the removal of the member that it replaces.
-    #[doc(hidden)]
     pub fn has_paused(&self) -> bool {
         self.has_paused
     }
@@ -406,7 +404,6 @@ impl JournalState {
     }
 
     /// Returns the members before the run's first change, or `None` if no add was intended.
-    #[doc(hidden)]
     pub fn members_at_start(&self) -> Option<MemberList> {
         let mut list = self.before.as_ref()?.0.clone();
         let replaced = self.begun.as_ref().and_then(|(plan, _)| plan.replaces.as_ref());

@@ -21,7 +21,6 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// The current members of a cluster.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Membership {
     /// The member list, read with a quorum.
     pub list: MemberList,

@@ -26,7 +26,7 @@ pub use ports::policy_feed::{AddedRules, PolicyFeed, Refreshed};
 pub use ports::seeder::{Comparison, Copied, CopyError, Seeder, Source, Tell};
 pub use ports::services::Services;
 pub use ports::successor::SuccessorNode;
-pub use removal::{makes_way, observe_led, remove, remove_absent};
+pub use removal::{makes_way, observe_led};
 pub use replacement::plan_replacement;
 pub use run::Interrupt;
 pub use run::journal_failure;

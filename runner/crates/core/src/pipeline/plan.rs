@@ -142,7 +142,6 @@ impl JoinPlan {
 
 impl Gate {
     /// Returns the gate that opens only if both would.
-    #[doc(hidden)]
     #[must_use]
     pub fn tighten(self, other: Self) -> Self {
         Self {

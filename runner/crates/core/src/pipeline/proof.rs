@@ -9,11 +9,13 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::learner_link;
 use crate::cluster::same_data::describe_other_members;
-use crate::cluster::{Class, Cluster, Member, MemberId, MemberList, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum};
+use crate::cluster::{
+    Class, Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum,
+};
 use crate::diagnosis::Fact;
 use crate::pipeline::Failure;
 use crate::refusal::Code;
-use crate::{runner, unchecked};
+use crate::runner;
 
 /// How long the learner may take to apply the entry: ten heartbeats with etcd's defaults. A learner
 /// that needs longer would delay every write once its vote is needed.
@@ -57,9 +59,8 @@ impl Candidate {
 
 /// Whether the change may be made.
 pub(super) enum Proof {
-    /// It may be sent to this endpoint now. Nothing that can wait must come between. The `unproved` voters serve no
-    /// metrics, so that their links to the learner were checked only as far as this machine sees them.
-    Given { leader: String, unproved: Vec<String> },
+    /// It may be sent to this endpoint now. Nothing that can wait must come between.
+    Given { leader: String, gaps: Gaps },
     /// Not now, for this reason.
     Missing { reason: String },
     /// The learner has the entry, but its links to the voters work only one way.
@@ -68,6 +69,22 @@ pub(super) enum Proof {
     Refused { reason: String },
     /// The learner has the entry, but not the leader's keys or members.
     Diverged(Failure),
+}
+
+/// What a proof could not look at.
+#[derive(Default)]
+pub(super) struct Gaps {
+    /// These voters serve no metrics, so that their links to the learner were checked only as far as this machine sees them.
+    pub(super) voters_without_metrics: Vec<String>,
+    /// Why the learner's member list could not be read.
+    pub(super) member_list_error: Option<ClusterError>,
+}
+
+/// How the learner's member list compares with the leader's.
+enum LearnerList {
+    Same,
+    Differs(String),
+    Unread(ClusterError),
 }
 
 /// What has become of a fresh entry.
@@ -115,19 +132,27 @@ pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChang
     let future = FutureCluster { cluster, view, voters, needed, candidate: change.joins };
 
     // This read may wait for a closed port, so it comes first.
-    let has_other_members = future.compare_members(leader).await?.is_some();
-    let (unreachable, unproved) = future.check_links_to_candidate().await.unwrap_or_default();
+    let mut learner_list = future.compare_members(leader).await?;
+    let (unreachable, voters_without_metrics) = future.check_links_to_candidate().await.unwrap_or_default();
     // A learner that is cut off has both faults, and this one says more.
     let mut followers = match future.apply_entry(leader).await? {
         Entry::AppliedBy(followers) => followers,
         Entry::Unproved(proof) => return Ok(proof),
     };
     // Only a learner that has applied the entry must know of every change of the members.
-    if has_other_members && let Some(difference) = future.compare_members(leader).await? {
-        let text = format!("the learner's member list is not the leader's: it {difference}");
-        let hint = "if etcd 3.5 runs on a voter, upgrade it to 3.5.26 or later, which repairs the list in its database";
-        return Ok(Proof::Diverged(Failure::refusal(Code::LearnerMembersDiffer, text).hint(hint)));
+    if matches!(learner_list, LearnerList::Differs(_)) {
+        learner_list = future.compare_members(leader).await?;
     }
+    let member_list_error = match learner_list {
+        LearnerList::Same => None,
+        LearnerList::Unread(error) => Some(error),
+        LearnerList::Differs(difference) => {
+            let text = format!("the learner's member list is not the leader's: it {difference}");
+            let hint = "if etcd 3.5 runs on a voter, upgrade it to 3.5.26 or later, which repairs the list in its database";
+            return Ok(Proof::Diverged(Failure::refusal(Code::LearnerMembersDiffer, text).hint(hint)));
+        }
+    };
+    let gaps = Gaps { voters_without_metrics, member_list_error };
     match unreachable {
         Some(reason) => Ok(Proof::OneWay { reason }),
         None if change.leaves == Some(leader.member.id) => {
@@ -136,7 +161,7 @@ pub(super) async fn prove(cluster: &dyn Cluster, view: &View, change: VoterChang
             // A voter that only the old leader reaches would stop serving its clients.
             FutureCluster { needed: followers.len(), voters: followers, ..future }.hand_over(leader).await
         }
-        None => Ok(Proof::Given { leader: leader.endpoint.to_owned(), unproved }),
+        None => Ok(Proof::Given { leader: leader.endpoint.to_owned(), gaps }),
     }
 }
 
@@ -218,22 +243,17 @@ impl<'a> FutureCluster<'a> {
     }
 
     /// Says how the learner's member list differs from the leader's. A learner tells its list only at its peer port.
-    async fn compare_members(&self, leader: Voter<'_>) -> Result<Option<String>> {
+    async fn compare_members(&self, leader: Voter<'_>) -> Result<LearnerList> {
         let learner = self.candidate.and_then(|candidate| self.view.get(candidate.id));
-        let Some(peer_url) = learner.and_then(|seen| seen.member.peer_urls.first()) else { return Ok(None) };
+        let Some(peer_url) = learner.and_then(|seen| seen.member.peer_urls.first()) else { return Ok(LearnerList::Same) };
         match self.cluster.peer_members(peer_url).await {
-            Ok(list) if describe_damage(&self.view.list(), &list).is_none() => Ok(None),
+            Ok(list) if describe_damage(&self.view.list(), &list).is_none() => Ok(LearnerList::Same),
             // The view may be older than the learner's list.
-            Ok(list) => Ok(describe_damage(&self.cluster.member_list(leader.endpoint).await?, &list)),
-            Err(error) => {
-                let question = "whether the learner has the leader's member list";
-                unchecked::note_because(
-                    "Cluster::peer_members",
-                    question,
-                    &format!("its peer port cannot be read: {error}"),
-                );
-                Ok(None)
+            Ok(list) => {
+                let leaders_list = self.cluster.member_list(leader.endpoint).await?;
+                Ok(describe_damage(&leaders_list, &list).map_or(LearnerList::Same, LearnerList::Differs))
             }
+            Err(error) => Ok(LearnerList::Unread(error)),
         }
     }
 
@@ -305,7 +325,7 @@ impl<'a> FutureCluster<'a> {
             }
             let reason = match applied {
                 Ok(Entry::AppliedBy(_)) => {
-                    return Ok(Proof::Given { leader: successor.endpoint.to_owned(), unproved: Vec::new() });
+                    return Ok(Proof::Given { leader: successor.endpoint.to_owned(), gaps: Gaps::default() });
                 }
                 Ok(Entry::Unproved(Proof::Missing { reason })) => reason,
                 Ok(Entry::Unproved(about_learner)) => return Ok(about_learner),

@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::absent::is_absent;
 use super::liveness::{surely_takes_part, takes_part};
-use super::proof::{Candidate, Proof, VoterChange, prove};
+use super::proof::{Candidate, Gaps, Proof, VoterChange, prove};
 use super::{Failure, JoinLock};
 use crate::clock::Moment;
 use crate::cluster::oracle::{Change, Forecast, Situation};
@@ -73,21 +73,6 @@ pub(super) trait Decision: Send {
     async fn record_removal(&mut self, view: &View, id: MemberId) -> bool;
 }
 
-/// A decision that the caller has made without a policy.
-struct Unconditional;
-
-#[async_trait]
-impl Decision for Unconditional {
-    async fn renew(&mut self, _view: &View) -> Result<(), Failure> {
-        Ok(())
-    }
-
-    /// Without a run there is no entry, and the next writer notices the removal.
-    async fn record_removal(&mut self, _view: &View, _id: MemberId) -> bool {
-        true
-    }
-}
-
 /// Observes the cluster, and waits for a new leader if the last one was lost a moment ago: until then the others still name
 /// it, and refuse changes.
 ///
@@ -147,42 +132,11 @@ pub fn check_removal(view: &View, id: MemberId) -> Result<Forecast, Failure> {
     Ok(forecast)
 }
 
-/// Removes a member from the member list, under the join lock; a leader hands over first. `chosen` is the member as the
-/// operator saw it: if it has got a vote or other URLs since, or was started, it stays.
+/// Takes the lock, and removes the member; a leader hands over first. If the member has got a vote or other URLs since it was
+/// chosen, or was started, it stays.
 ///
-/// A removal cannot be undone: a removed member's data can never be used again. `cancel` ends it until it is requested.
-///
-/// # Errors
-///
-/// Fails if a node is joining, for the reasons of [`check_removal`], or if the cluster does not answer. The message says if
-/// the member may have been removed all the same.
-pub async fn remove(
-    cluster: &dyn Cluster,
-    lock: &dyn JoinLock,
-    endpoints: &[String],
-    chosen: &Member,
-    cancel: &CancellationToken,
-) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Chosen, cancel }, &mut Unconditional).await
-}
-
-/// Like [`remove`], for a member that nobody runs: see [`Absent`](super::Absent). Lets joins in progress go first for a
-/// moment, and removes it only if still nobody runs it then.
-///
-/// # Errors
-///
-/// As for [`remove`], and if the member was started.
-pub async fn remove_absent(
-    cluster: &dyn Cluster,
-    lock: &dyn JoinLock,
-    endpoints: &[String],
-    chosen: &Member,
-    cancel: &CancellationToken,
-) -> Result<(), Failure> {
-    locked(cluster, lock, endpoints, Removal { chosen, condition: While::Absent, cancel }, &mut Unconditional).await
-}
-
-/// Takes the lock, and removes the member.
+/// A removal cannot be undone: a removed member's data can never be used again. A failure says if the member may have been
+/// removed all the same.
 pub(super) async fn locked(
     cluster: &dyn Cluster,
     lock: &dyn JoinLock,
@@ -323,7 +277,7 @@ pub(super) async fn under_lock(
             _ if is_interrupted() => return Err(Failure::interrupted()),
             Ok(false) => return Err(refusals::refuse_lost_lock()),
             Ok(true) if chosen.voter() => prove(cluster, &view, change).await,
-            Ok(true) => Ok(Proof::Given { leader, unproved: Vec::new() }),
+            Ok(true) => Ok(Proof::Given { leader, gaps: Gaps::default() }),
             Err(error) => Err(error),
         };
         let problem = match proof {

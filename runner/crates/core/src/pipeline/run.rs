@@ -17,8 +17,8 @@ use super::{AddedRules, DataDir, Failure, Identity, JoinPlan, Launcher, MemberSp
 use crate::call_facts::CallFacts;
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason, Result as ClusterResult, View};
 use crate::event::{Event, EventKind};
+use crate::runner;
 use crate::terms::Outcome;
-use crate::{runner, unchecked};
 
 pub(super) mod state;
 
@@ -168,9 +168,6 @@ impl Run {
 
     /// Sends an event to the event sink, and keeps it for the notifiers.
     pub(super) fn emit(&mut self, kind: EventKind) {
-        for message in unchecked::take() {
-            findings::warn(self, "not-checked", &message);
-        }
         let event = Event::now(kind);
         let kept =
             !matches!(event.kind, EventKind::SyncProgress(_) | EventKind::CopyProgress(_) | EventKind::PluginLog { .. });

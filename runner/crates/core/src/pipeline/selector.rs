@@ -45,13 +45,11 @@ impl Selector {
     }
 
     /// Whether it is this member's name or id.
-    #[doc(hidden)]
     pub fn names(&self, member: &Member) -> bool {
         matches!(self, Self::Member(name) if *name == member.name || name.parse().is_ok_and(|id: MemberId| id == member.id))
     }
 
     /// Whether it is a label or an annotation that this Node has.
-    #[doc(hidden)]
     pub fn matches(&self, node: &NodeMetadata) -> bool {
         let (found, wanted) = match self {
             Self::Member(_) => return false,

@@ -23,7 +23,6 @@ struct Retired {
     policies: Vec<PolicyId>,
 }
 
-#[doc(hidden)]
 impl PolicyKeys {
     /// Returns the keys with this policy in the place of the one of its name. `goes_back` allows a digest that was retired.
     pub fn with_stored(&self, policy: &StoredPolicy, goes_back: bool) -> Result<Self, Failure> {

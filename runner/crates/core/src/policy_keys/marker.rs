@@ -4,7 +4,6 @@
 //! file has, and its own digests get a prefix. They thus survive that release's `policy require --add`.
 
 use super::PolicyKeys;
-use crate::cluster::{self, ClusterError, Reason};
 use crate::requirement::{PolicyId, Requirement};
 use crate::stored_key;
 
@@ -13,7 +12,6 @@ const MARKER_NAME: &str = "that it stores, which needs runner 0.2.0 or later";
 const MARKER_DIGEST: &str = "stored";
 const HELD_PREFIX: &str = "held:";
 
-#[doc(hidden)]
 impl PolicyKeys {
     /// Whether the cluster stores a policy that runner 0.1.0 could get past.
     pub fn lacks_marker(&self) -> bool {
@@ -30,25 +28,6 @@ impl PolicyKeys {
             }
             _ => self.clone(),
         }
-    }
-
-    /// Returns the answer of `Cluster::read_requirement`, which has the marker exactly while a policy is stored.
-    pub fn to_marked_requirement(&self, endpoint: &str) -> cluster::Result<Option<Requirement>> {
-        let requirement = self.with_marker().decode_requirement();
-        requirement.map_err(|damaged| ClusterError::new(Reason::Other, damaged.message.clone(), endpoint))
-    }
-
-    /// Returns the keys for which that answer stands. Fails if the answer shows that the cluster has further rules.
-    pub(crate) fn from_marked_requirement(requirement: Option<Requirement>) -> Result<Self, String> {
-        if let Some(key) = requirement.as_ref().and_then(|requirement| requirement.later_key.as_ref()) {
-            return Err(key.to_string());
-        }
-        if requirement.iter().flat_map(|requirement| &requirement.policies).any(is_marker) {
-            return Err(
-                "the cluster stores a policy, and this program does not implement Cluster::read_policy_keys".to_owned()
-            );
-        }
-        Ok(Self::default().with_requirement(requirement))
     }
 
     pub(super) fn with_requirement(&self, requirement: Option<Requirement>) -> Self {

@@ -115,7 +115,6 @@ pub fn create_rules(name: &str, dir: &Path, roles: &[Role]) -> Result<Vec<PathBu
 /// # Errors
 ///
 /// As for [`create_rules`].
-#[doc(hidden)]
 pub fn create_rego_rules(name: &str, dir: &Path, roles: &[Role]) -> Result<Vec<PathBuf>, Problem> {
     let policy = POLICY.replace("cel-rules", "rego") + "      files: [rules.rego]\n";
     let lay_out = |rules| vec![("policy.yaml", policy), ("rules.rego", format!("package etcd\n{rules}"))];

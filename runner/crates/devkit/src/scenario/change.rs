@@ -17,7 +17,6 @@ const VOTER_NEWS: [&str; 3] = ["voter-lost", "voter-back", "voter-removed"];
 /// A change of the members. By default, an operator joins the newcomer.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-#[non_exhaustive]
 pub struct ChangeFacts {
     /// What the run does.
     pub operation: ChangeKind,

@@ -20,8 +20,7 @@ use runner_core::runner;
 pub use store::{ApiLease, LeaseStore};
 
 mod holder;
-#[cfg(any(test, feature = "test-support"))]
-#[doc(hidden)]
+#[cfg(test)]
 pub mod memory;
 mod record;
 mod store;

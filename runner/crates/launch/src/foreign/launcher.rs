@@ -24,7 +24,6 @@ const UNIT_LOOK_INTERVAL: Duration = Duration::from_millis(200);
 /// Another tool's unit, as a journal keeps it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ForeignUnitConfig {
     /// Its name, with `.service`.
     pub unit: String,

@@ -21,7 +21,6 @@ pub(super) type Locate<'a> = &'a dyn Fn(&Path) -> Result<PathBuf, Problem>;
 
 /// A member, as the options of its etcd describe it.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Described {
     /// Its name, its URLs and its first members. What only a running process could tell is empty.
     pub spec: MemberSpec,

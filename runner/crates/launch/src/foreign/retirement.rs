@@ -14,7 +14,6 @@ use crate::{Installation, StaticPodConfig};
 
 /// What was moved when a member was retired.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Retired {
     /// Whether another tool's manifest was moved just now.
     pub has_moved_manifest: bool,

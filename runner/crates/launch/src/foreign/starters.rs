@@ -12,7 +12,6 @@ use crate::{Installation, StaticPodConfig, resolved};
 
 /// A unit or a manifest that starts an etcd, or may do so.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Starter {
     /// The unit's name, or the manifest's path.
     pub label: String,
@@ -39,7 +38,6 @@ pub enum Launch {
 
 /// Why a starter's member is not known.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Unread {
     /// What runner has not understood.
     pub reason: String,
@@ -51,7 +49,6 @@ pub struct Unread {
 
 /// A file that could start an etcd where it must not.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Rival {
     /// The file.
     pub path: PathBuf,

@@ -24,7 +24,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Whether a member that serves may be restarted, as the kubelet does when its manifest changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum PodRestart {
     /// Yes, unless the cluster depends on it because another voter is unwell.
     IfSafe,
@@ -50,7 +49,6 @@ impl Installation {
     /// # Errors
     ///
     /// Fails if the file cannot be changed, or the pod must not or cannot be replaced now.
-    #[doc(hidden)]
     pub async fn disable_bootstrap(
         &self,
         cluster: &dyn Cluster,

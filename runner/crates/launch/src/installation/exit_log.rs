@@ -13,7 +13,6 @@ const SHOWN_LINES: usize = 6;
 
 /// The end of the log of an etcd that does not run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ExitLog {
     /// The last lines, the oldest first.
     pub lines: Vec<String>,
@@ -32,7 +31,6 @@ impl ExitLog {
 
 impl Installation {
     /// Returns `None` if etcd runs, or if its supervisor has not tried to start it yet.
-    #[doc(hidden)]
     pub async fn read_exit_log(&self) -> Option<ExitLog> {
         if self.is_data_in_use().await {
             return None;

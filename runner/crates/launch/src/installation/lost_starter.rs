@@ -8,7 +8,6 @@ use super::Installation;
 
 impl Installation {
     /// Returns where the member's unit or manifest belongs, if nothing is there.
-    #[doc(hidden)]
     pub fn find_missing_starter(&self) -> Option<PathBuf> {
         match self {
             Self::StaticPod(launcher) => launcher.find_missing_manifest(),
@@ -18,7 +17,6 @@ impl Installation {
     }
 
     /// Returns runner's manifest, its unit or a drop-in, if that file starts etcd from another data directory.
-    #[doc(hidden)]
     pub async fn find_starter_of_other_data(&self) -> Option<PathBuf> {
         match self {
             Self::Systemd(launcher) => {
@@ -30,7 +28,6 @@ impl Installation {
     }
 
     /// Fails if the member is a pod that has mounted a folder of certificates which was deleted since.
-    #[doc(hidden)]
     pub async fn check_sees_certificate(&self) -> Result<(), Problem> {
         match self {
             Self::StaticPod(launcher) => launcher.check_pod_sees_certificate().await,

@@ -11,7 +11,6 @@ const ADDRESS_HINT: &str = "set `localAPIEndpoint.advertiseAddress` in kubeadm's
 
 /// The address that kubeadm advertises if it is given none.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DefaultAddress {
     /// The address.
     pub ip: IpAddr,
@@ -26,7 +25,6 @@ impl DefaultAddress {
     /// # Errors
     ///
     /// Fails if there is no default route, or no such address.
-    #[doc(hidden)]
     pub fn find(prefer_ipv6: bool) -> Result<Self, Failure> {
         let fail = |why: String| Failure::bad_input(format!("no advertise address is given, and {why}")).hint(ADDRESS_HINT);
         let unreadable = |error| fail(format!("this node's routes and addresses cannot be read: {error}"));
@@ -52,7 +50,6 @@ impl DefaultAddress {
     }
 
     /// Whether this address of the node is on another interface than the default route's and the chosen address.
-    #[doc(hidden)]
     pub fn is_on_other_interface(&self, address: IpAddr) -> bool {
         let all = if_addrs::get_if_addrs().unwrap_or_default();
         let find_interface = |ip: IpAddr| all.iter().find(|own| own.ip() == ip).and_then(|own| own.name.split(':').next());

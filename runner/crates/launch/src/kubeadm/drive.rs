@@ -151,7 +151,6 @@ pub const DO_NOT_RESET: &str = "this node has an etcd manifest or etcd data, and
 impl KubeadmError {
     /// Returns the failure of a command: what happened, the current state, and what to run. `again` is the command that
     /// continues. `etcd_is_here` says whether the node has an etcd manifest or etcd data.
-    #[doc(hidden)]
     pub fn explain(&self, line: &CommandLine, again: &str, etcd_is_here: bool) -> Failure {
         let (outcome, what) = match self {
             Self::Interrupted => (Outcome::Interrupted, "kubeadm was interrupted".to_owned()),

@@ -41,7 +41,6 @@ impl Program {
     /// # Errors
     ///
     /// Fails if the program cannot be run, does not answer as kubeadm does, is too old, or has other phases.
-    #[doc(hidden)]
     pub async fn inspect(path: &Path) -> Result<Self, Failure> {
         let bad = |what: String| Failure::new(Outcome::BadInput, what);
         let said = ask(path, &["version", "-o", "json"]).await?;
@@ -79,7 +78,6 @@ impl Program {
     /// # Errors
     ///
     /// Fails if the program cannot be run or does not name an image.
-    #[doc(hidden)]
     pub async fn find_etcd_image(&self, kubernetes: &str, repository: &str) -> Result<String, Failure> {
         let (kubernetes, repository) =
             (format!("--kubernetes-version={kubernetes}"), format!("--image-repository={repository}"));

@@ -19,7 +19,6 @@ impl Secrets {
     /// # Errors
     ///
     /// Fails if the value is malformed. The message does not contain it.
-    #[doc(hidden)]
     pub fn take_token(&mut self, flag: &str, value: &str) -> Result<(), Failure> {
         let is_part = |part: &str, length: usize| {
             part.len() == length && part.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
@@ -37,7 +36,6 @@ impl Secrets {
     /// # Errors
     ///
     /// Fails if the value is malformed. The message does not contain it.
-    #[doc(hidden)]
     pub fn take_key(&mut self, flag: &str, value: &str) -> Result<(), Failure> {
         if value.len() != 64 || !value.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return Err(Failure::bad_input(format!("--{flag} is not a certificate key: 64 hexadecimal digits"))
@@ -72,7 +70,6 @@ impl Secrets {
     }
 
     /// Takes the secrets out of the problem.
-    #[doc(hidden)]
     pub fn redact_problem(&self, problem: &mut Problem) {
         for text in problem.hints.iter_mut().chain([&mut problem.message]) {
             *text = self.redact(text);

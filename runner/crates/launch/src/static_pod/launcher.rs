@@ -182,7 +182,6 @@ impl StaticPodLauncher {
     }
 
     /// Returns the command of the member's container, with a placeholder for the member's name and URLs.
-    #[doc(hidden)]
     pub fn preview_command(&self) -> Option<Vec<String>> {
         let pod = manifest::patched(&self.make_trial_spec(), &self.config, &self.etcd().ok()?).ok()?;
         let container = pod.spec?.containers.into_iter().next()?;

@@ -40,4 +40,3 @@ mod watch_nodes;
 mod watch_policy;
 mod watch_reports;
 mod ways_on;
-mod wrappers;

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use runner_core::change::{Notice, Occasion};
-use runner_core::pipeline::{FaultKind, Operation, PluginFault, Verdict, remove};
+use runner_core::pipeline::{FaultKind, Operation, PluginFault, Verdict};
 use runner_core::terms::Outcome;
+use runner_core::workflow::RemovalCondition;
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{VERSIONS, World, closed, virtually};
 use runner_simulated::{Faults, Incident, MutationKind};
@@ -98,13 +99,12 @@ fn lost_voter_that_is_removed_is_told_as_removed() {
     let mut world = make_world(&[Occasion::Voters]);
     let settings = WatchSettings { wanted: wanted(3), remove_unstarted: None, replace_lost: None };
     let simulation = world.simulation.clone();
-    let cluster = world.cluster();
     let lost = simulation.baseline().members.into_iter().find(|member| member.name == "node-3").unwrap();
+    let removal = world.plan_removal(lost.clone(), RemovalCondition::StillDown);
     let lose_and_remove = async {
         simulation.incident(Incident::Crash(lost.name.clone()));
         sleep_until(Instant::now() + Duration::from_secs(60)).await;
-        let lock = simulation.lock("removal", &lost.name);
-        remove(&*cluster, &*lock, &simulation.endpoints(), &lost, &Default::default()).await.unwrap();
+        assert_eq!(removal.run(Operation::Join).await.outcome, Outcome::Removed);
     };
 
     virtually(async {

@@ -4,12 +4,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
-use runner_core::cluster::{Cluster, MemberId, MemberList, MemberMetrics, MemberStatus, Result};
-use runner_core::compat::{self, Adapter};
-use runner_core::event::EventKind;
+use runner_core::cluster::{Cluster, MemberId, Result};
 use runner_core::pipeline::Operation;
 use runner_core::terms::Outcome;
 use runner_simulated::Faults;
+use runner_simulated::overlay::{Overlaid, Overlay};
 use runner_simulated::world::{World, virtually};
 
 const ADDRESS: &str = "https://etcd.example.com:2379";
@@ -42,13 +41,13 @@ impl Balancer {
 }
 
 #[async_trait]
-impl compat::Cluster for Balancer {
-    async fn member_list(&self, endpoint: &str) -> Result<MemberList> {
-        self.cluster.member_list(&self.any(endpoint)).await
+impl Overlay for Balancer {
+    fn inner(&self) -> &dyn Cluster {
+        &*self.cluster
     }
 
-    async fn status(&self, endpoint: &str) -> Result<MemberStatus> {
-        self.cluster.status(&self.any(endpoint)).await
+    fn route(&self, endpoint: &str) -> String {
+        self.any(endpoint)
     }
 
     async fn propose(&self, endpoint: &str) -> Result<()> {
@@ -70,14 +69,6 @@ impl compat::Cluster for Balancer {
     async fn linearizable_read(&self, endpoint: &str) -> Result<()> {
         self.cluster.linearizable_read(&self.one("read", endpoint)).await
     }
-
-    async fn peer_members(&self, peer_url: &str) -> Result<MemberList> {
-        self.cluster.peer_members(peer_url).await
-    }
-
-    async fn metrics(&self, metrics_url: &str) -> Result<MemberMetrics> {
-        self.cluster.metrics(metrics_url).await
-    }
 }
 
 #[test]
@@ -91,38 +82,10 @@ fn the_address_is_asked_only_who_is_there() {
         let noted = Arc::clone(&misled);
         world.over(Box::new(move |cluster| {
             let (members, misled) = (members.clone(), Arc::clone(&noted));
-            Arc::new(Adapter(Box::new(Balancer { cluster, members, calls: AtomicUsize::new(first), misled })))
+            Arc::new(Overlaid(Balancer { cluster, members, calls: AtomicUsize::new(first), misled }))
         }));
         let end = virtually(world.run(Operation::Join));
         assert_eq!(end.outcome, Outcome::Joined, "{first}: {end:?}\n{}", world.story());
         assert_eq!(*misled.lock().unwrap(), Vec::<&str>::new(), "{first}");
-    }
-}
-
-#[test]
-fn a_run_names_the_checks_that_a_wrapper_does_not_forward() {
-    let list_unchecked = |is_wrapped: bool| {
-        let mut world = World::of("3.6.16", 3, Faults::none());
-        if is_wrapped {
-            world.over(Box::new(|cluster| {
-                Arc::new(Adapter(Box::new(Balancer {
-                    cluster,
-                    members: Vec::new(),
-                    calls: AtomicUsize::new(0),
-                    misled: Arc::default(),
-                })))
-            }));
-        }
-        assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Joined);
-        let warnings = world.events().into_iter().filter_map(|event| match event.kind {
-            EventKind::Finding { code, message, .. } if code == "not-checked" => Some(message),
-            _ => None,
-        });
-        warnings.collect::<Vec<_>>()
-    };
-    assert_eq!(list_unchecked(false), [""; 0]);
-    let warnings = list_unchecked(true);
-    for method in ["Cluster::connected", "Cluster::read_policy_keys", "Cluster::is_forced", "Cluster::downgrade_target"] {
-        assert_eq!(warnings.iter().filter(|warning| warning.ends_with(method)).count(), 1, "{warnings:#?}");
     }
 }

@@ -2,27 +2,27 @@
 
 use std::time::Duration;
 
-use runner_core::pipeline::{Interrupt, Operation, Purpose, Replaced, observe_led, remove};
+use runner_core::pipeline::{Interrupt, Operation, Purpose, Replaced, observe_led};
 use runner_core::terms::Outcome;
+use runner_core::workflow::RemovalCondition;
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Fault, Faults, Incident, Op};
 
 /// Removes this voter, after this incident, and returns how that ended.
 fn removed(world: &World, number: usize, first: Option<Incident>) -> Result<(), Outcome> {
-    let cluster = world.cluster();
     let name = world.simulation.voter(number);
     let list = world.simulation.baseline();
     let chosen = list.members.iter().find(|member| member.name == name).expect("a voter");
-    let lock = world.simulation.lock("removal", &name);
+    let removal = world.plan_removal(chosen.clone(), RemovalCondition::Always);
     virtually(async {
         if let Some(incident) = first {
             world.simulation.incident(incident);
             tokio::time::sleep(Duration::from_secs(5)).await;
         }
-        let ended = remove(&*cluster, &*lock, &world.simulation.endpoints(), chosen, &Default::default()).await;
+        let ended = removal.run(Operation::Join).await.outcome;
         // An answer that was lost may come late.
         tokio::time::sleep(Duration::from_secs(60)).await;
-        ended.map_err(|failure| failure.outcome)
+        if ended == Outcome::Removed { Ok(()) } else { Err(ended) }
     })
 }
 

@@ -8,10 +8,9 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 use runner_core::cluster::Reason;
-use runner_core::pipeline::{
-    Absent, Interrupt, JoinLock as _, NodeSource, Operation, Purpose, Replaced, Verdict, remove_absent,
-};
+use runner_core::pipeline::{Absent, Interrupt, JoinLock as _, NodeSource, Operation, Purpose, Replaced, Verdict};
 use runner_core::terms::Outcome;
+use runner_core::workflow::RemovalCondition;
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Moment, MutationKind, Op, When};
@@ -535,11 +534,10 @@ fn a_join_that_waits_for_the_place_of_such_a_learner_gets_it() {
         sleep(Duration::from_secs(5)).await;
         finds_unstarted(&world, 200, Duration::ZERO).await.expect("nobody runs it");
         let learner = world.simulation.members().learners().next().cloned().expect("it is there");
-        let lock = world.simulation.lock("watcher", "watcher");
-        remove_absent(&*cluster, &*lock, &endpoints, &learner, &Default::default()).await
+        world.plan_removal(learner, RemovalCondition::StillAbsent).run(Operation::Join).await.outcome
     };
     let (conclusion, cleared) = virtually(async { tokio::join!(world.run(Operation::Join), clears) });
-    assert_eq!(cleared, Ok(()), "{}", world.story());
+    assert_eq!(cleared, Outcome::Removed, "{}", world.story());
     assert_eq!(conclusion.outcome, Outcome::Joined, "{conclusion:?}\n{}", world.story());
 }
 

@@ -9,8 +9,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::change::{Notice, Occasion};
 use runner_core::cluster::{Cluster, ClusterError, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result};
-use runner_core::compat::{self, Adapter};
 use runner_core::pipeline::Absent;
+use runner_simulated::overlay::{Overlaid, Overlay};
 use runner_simulated::watch::{WatchLog, watch_until_promotion};
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Op};
@@ -36,7 +36,15 @@ async fn call<T>(url: &str, answer: impl Future<Output = Result<T>>) -> Result<T
 }
 
 #[async_trait]
-impl compat::Cluster for Client {
+impl Overlay for Client {
+    fn inner(&self) -> &dyn Cluster {
+        &*self.0
+    }
+
+    async fn local_member_list(&self, url: &str) -> Result<MemberList> {
+        call(url, self.0.local_member_list(url)).await
+    }
+
     async fn member_list(&self, url: &str) -> Result<MemberList> {
         call(url, self.0.member_list(url)).await
     }
@@ -82,7 +90,7 @@ impl compat::Cluster for Client {
 fn watch_slowly(world: &mut World, delay: Duration, slow_time: Duration, duration: Duration) -> WatchLog {
     world.verdicts().triggers.lock().unwrap().notify_on = Some(vec![Occasion::Voters]);
     let settings = WatchSettings { wanted: wanted(3), remove_unstarted: None, replace_lost: Some(10 * MINUTE) };
-    world.over(Box::new(|cluster| Arc::new(Adapter(Box::new(Client(cluster))))));
+    world.over(Box::new(|cluster| Arc::new(Overlaid(Client(cluster)))));
     virtually(async {
         let mut watcher = pin!(watch_until_promotion(world, settings, None, duration));
         assert!(timeout(MINUTE, &mut watcher).await.is_err());

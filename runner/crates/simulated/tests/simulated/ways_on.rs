@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use runner_core::cluster::{Cluster, MemberId, MemberList, MemberMetrics, MemberStatus, Result};
-use runner_core::compat::{self, Adapter};
+use runner_core::cluster::{Cluster, MemberList, MemberStatus, Result};
 use runner_core::pipeline::Operation;
 use runner_core::terms::Outcome;
+use runner_simulated::overlay::{Overlaid, Overlay};
 use runner_simulated::{Faults, Incident, Moment, Op, Simulation, When};
 
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
@@ -31,7 +31,15 @@ impl Flip {
 }
 
 #[async_trait]
-impl compat::Cluster for Flip {
+impl Overlay for Flip {
+    fn inner(&self) -> &dyn Cluster {
+        &*self.ours
+    }
+
+    async fn local_member_list(&self, endpoint: &str) -> Result<MemberList> {
+        self.next().local_member_list(endpoint).await
+    }
+
     async fn member_list(&self, endpoint: &str) -> Result<MemberList> {
         self.next().member_list(endpoint).await
     }
@@ -40,32 +48,8 @@ impl compat::Cluster for Flip {
         self.next().status(endpoint).await
     }
 
-    async fn propose(&self, endpoint: &str) -> Result<()> {
-        self.ours.propose(endpoint).await
-    }
-
-    async fn add_learner(&self, endpoint: &str, peer_urls: &[String]) -> Result<MemberId> {
-        self.ours.add_learner(endpoint, peer_urls).await
-    }
-
-    async fn promote(&self, endpoint: &str, id: MemberId) -> Result<()> {
-        self.ours.promote(endpoint, id).await
-    }
-
-    async fn remove(&self, endpoint: &str, id: MemberId) -> Result<()> {
-        self.ours.remove(endpoint, id).await
-    }
-
-    async fn linearizable_read(&self, endpoint: &str) -> Result<()> {
-        self.ours.linearizable_read(endpoint).await
-    }
-
     async fn peer_members(&self, peer_url: &str) -> Result<MemberList> {
         self.next().peer_members(peer_url).await
-    }
-
-    async fn metrics(&self, metrics_url: &str) -> Result<MemberMetrics> {
-        self.ours.metrics(metrics_url).await
     }
 }
 
@@ -81,7 +65,7 @@ fn another_cluster_that_answers_is_never_believed() {
         let other = Simulation::builder().version("3.5.35").voters(3).seed(8).build();
         let cluster = other.cluster();
         world.over(Box::new(move |ours| {
-            Arc::new(Adapter(Box::new(Flip { ours, other: cluster.clone(), from, calls: AtomicU64::new(0) })))
+            Arc::new(Overlaid(Flip { ours, other: cluster.clone(), from, calls: AtomicU64::new(0) }))
         }));
         let end = virtually(world.run(Operation::Join));
         let context = format!("another cluster answers from call {from} on");
@@ -101,7 +85,7 @@ fn endpoints_of_two_clusters_are_refused() {
     let other = Simulation::builder().version("3.5.35").voters(3).seed(8).build();
     let cluster = other.cluster();
     world.over(Box::new(move |ours| {
-        Arc::new(Adapter(Box::new(Flip { ours, other: cluster.clone(), from: 0, calls: AtomicU64::new(0) })))
+        Arc::new(Overlaid(Flip { ours, other: cluster.clone(), from: 0, calls: AtomicU64::new(0) }))
     }));
     let end = virtually(world.run(Operation::Join));
     assert_eq!(end.outcome, Outcome::CheckRefused, "{end:?}");

@@ -6,7 +6,6 @@ use super::Leaf;
 
 /// Files under any name. Each pair is a certificate and its key; `None` uses the folder's.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct GivenFiles {
     /// The CA of the clients' certificates, and of all others unless they have their own.
     pub ca: Option<PathBuf>,
@@ -24,7 +23,7 @@ pub struct GivenFiles {
 
 impl GivenFiles {
     /// Whether any of the member's own files is given. runner then creates no certificates.
-    pub fn has_member_files(&self) -> bool {
+    pub(crate) fn has_member_files(&self) -> bool {
         self.ca.is_some() || self.peer_ca.is_some() || self.server.is_some() || self.peer.is_some()
     }
 

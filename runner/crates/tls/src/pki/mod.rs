@@ -27,9 +27,7 @@ use issue::{Authority, Usage};
 pub use layout::Layout;
 pub use served::is_server_of_ca;
 
-#[doc(hidden)]
 pub mod due;
-#[doc(hidden)]
 pub mod renew;
 
 mod check;
@@ -430,7 +428,6 @@ pub fn end_of(path: &Path) -> Result<Timestamp, TlsError> {
 }
 
 /// Returns the common name of the file's first certificate, by which etcd knows a client that names no user.
-#[doc(hidden)]
 pub fn read_common_name(path: &Path) -> Option<String> {
     let certs = pem::certificates(path).ok()?;
     let cert = pem::parse(certs.first()?, path).ok()?;
@@ -438,7 +435,6 @@ pub fn read_common_name(path: &Path) -> Option<String> {
 }
 
 /// Whether the file's first certificate can be read, and may serve a client.
-#[doc(hidden)]
 pub fn is_for_clients(path: &Path) -> bool {
     pem::certificates(path).is_ok_and(|certs| pem::is_for_clients(&certs[0]))
 }

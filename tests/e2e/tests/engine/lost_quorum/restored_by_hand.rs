@@ -3,9 +3,9 @@
 use std::fs;
 use std::process::Command;
 
-use runner::cluster::etcd::EtcdCluster;
 use runner_core::cluster::Cluster as _;
 use runner_core::refusal::Code;
+use runner_etcd::EtcdCluster;
 use runner_harness::running::{end, running_on};
 use runner_harness::{
     EtcdBinary, Node, SOON, Scratch, Spawned, Tls, etcd_versions, eventually, find_etcdutl, free_port, newest,

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::process::Command;
 
-use runner::config::clusters::ClusterList;
-use runner::config::policy::PolicyFile;
-use runner::config::profile::ProfileFile;
+use runner_config::clusters::ClusterList;
+use runner_config::policy::PolicyFile;
+use runner_config::profile::ProfileFile;
 use runner_harness::released::{copy_into, list, list_releases_with, read, releases};
 use runner_harness::{Finished, SOON, Scratch, Spawned, runner_bin};
 use serde_json::Value;

@@ -3,7 +3,7 @@
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::PathBuf;
 
-use runner::pipeline::Journal;
+use runner_core::pipeline::Journal;
 use runner_harness::released::{list, list_releases_with, read, releases, write_private};
 use runner_harness::{Scratch, assert_serves, running};
 use rustix::process::Signal;

@@ -5,12 +5,12 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use boon::{Compiler, SchemaIndex, Schemas};
-use runner::cluster::oracle::{Answer, Forecast, Tolerance};
-use runner::cluster::{MemberId, Reason};
-use runner::event::{CopyProgress, Event, EventKind, EventSink, Progress, Usage};
-use runner::report::{Json, RunRecord};
-use runner::terms::{LogLevel, Outcome, RunKind, Severity, Step, VerdictKind, Word};
+use runner_core::cluster::oracle::{Answer, Forecast, Tolerance};
+use runner_core::cluster::{MemberId, Reason};
+use runner_core::event::{CopyProgress, Event, EventKind, EventSink, Progress, Usage};
+use runner_core::terms::{LogLevel, Outcome, RunKind, Severity, Step, VerdictKind, Word};
 use runner_harness::released::{list, read, releases};
+use runner_report::{Json, RunRecord};
 use serde_json::{Value, json};
 
 pub(super) static EVENT: LazyLock<Schema> = LazyLock::new(|| Schema::compile("event"));

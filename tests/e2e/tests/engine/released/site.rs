@@ -169,8 +169,9 @@ impl Site {
         } else if has("promote-intended") || has("undo-intended") {
             self.run("join", &["--standby"]).await;
         } else {
-            let names = runner::pki::NodeNames { name: node.name.clone(), ips: vec![node.address], ..Default::default() };
-            runner::pki::Pki::at(node.pki_dir.clone()).issue_node(&names).unwrap();
+            let names =
+                runner_tls::pki::NodeNames { name: node.name.clone(), ips: vec![node.address], ..Default::default() };
+            runner_tls::pki::Pki::at(node.pki_dir.clone()).issue_node(&names).unwrap();
             if has("added") {
                 let learner = MemberAddOptions::new().with_is_learner();
                 self.stage.cluster.client().await.member_add([node.peer_url()], Some(learner)).await.unwrap();

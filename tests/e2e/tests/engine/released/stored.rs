@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use etcd_client::GetOptions;
-use runner::cluster::etcd::EtcdCluster;
-use runner::cluster::{Cluster as _, PolicyKeys, Requirement};
+use runner_core::cluster::Cluster as _;
 use runner_core::diagnosis::OldMembers;
+use runner_core::policy_keys::PolicyKeys;
 use runner_core::refusal::Code;
+use runner_etcd::EtcdCluster;
 use runner_harness::released::{list_releases_with, read};
 use runner_harness::{Finished, Node, SOON, Spawned, Stage, Tls, newest, running};
 use rustix::process::Signal;
@@ -100,12 +101,10 @@ async fn the_policies_the_history_and_the_old_members_of_a_release_are_read() {
             }
         }
 
-        // A vendor's wrapper forwards these two calls. The second one tells of stored policies by the marker.
         let client = EtcdCluster::new(None).unwrap();
         let keys: PolicyKeys = client.read_policy_keys(endpoint).await.unwrap();
         assert_eq!(keys.list_names(), ["freeze", "rego"]);
-        let requirement: Requirement = client.read_requirement(endpoint).await.unwrap().unwrap();
-        assert_eq!(requirement.policies[0].digest, "stored");
+        assert_eq!(keys.read_requirement(), Ok(None));
 
         let old_members = OldMembers::read(&client, endpoint).await.unwrap();
         assert_eq!(Vec::from_iter(old_members.list().iter().map(|member| &member.name)), ["left"]);

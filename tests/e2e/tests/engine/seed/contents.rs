@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use etcd_client::MemberAddOptions;
-use runner::cluster::{MemberId, Version};
-use runner::seed::{Contents, ContentsError};
+use runner_core::cluster::{MemberId, Version};
 use runner_harness::{RealCluster, Tls, every_minor, newest};
+use runner_seed::{Contents, ContentsError};
 
 use super::{cluster, copied};
 

@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use etcd_client::{Client, Compare, CompareOp, GetOptions, MemberAddOptions, PutOptions, Txn, TxnOp};
-use runner::cluster::MemberId;
-use runner::seed::{Contents, Disk, DiskFile, Draft, LocalDisk, SeedError, UNFINISHED};
+use runner_core::cluster::MemberId;
 use runner_harness::{
     ClusterOptions, EtcdBinary, RealCluster, RealMember, SOON, Tls, eventually, log_tail, of_minor, reference,
 };
+use runner_seed::{Contents, Disk, DiskFile, Draft, LocalDisk, SeedError, UNFINISHED};
 use serde_json::{Value, json};
 
 use super::copied;

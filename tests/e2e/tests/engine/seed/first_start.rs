@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use runner::cluster::MemberId;
-use runner::cluster::etcd::EtcdCluster;
-use runner::pipeline::{Identity, Seeder, Source};
-use runner::seed::{Copier, LocalDisk};
+use runner_core::cluster::MemberId;
+use runner_core::pipeline::{Identity, Seeder, Source};
+use runner_etcd::EtcdCluster;
 use runner_harness::{RealCluster, RealMember, SOON, Tls, connect, eventually, of_minor};
+use runner_seed::{Copier, LocalDisk};
 
 const CHECK: &str = "starting initial corruption check";
 const FROM_DATA: &str = "restarting local member";

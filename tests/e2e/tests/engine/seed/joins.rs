@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use runner::pipeline::{Journal, Record};
+use runner_core::pipeline::{Journal, Record};
 use runner_harness::{
     ClusterOptions, EtcdBinary, Finished, Node, RealCluster, SOON, Spawned, Stage, Tls, eventually, of_minor, processes_of,
 };

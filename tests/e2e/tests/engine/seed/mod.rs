@@ -12,8 +12,8 @@ mod soak;
 mod wrong_term;
 
 use etcd_client::{Client, MemberAddOptions};
-use runner::seed::StreamCheck;
 use runner_harness::{EtcdBinary, RealCluster, SOON, Tls, eventually};
+use runner_seed::StreamCheck;
 
 /// Returns the database that the member sends, without the hash at the end of the stream. Panics if the stream is not
 /// sound.

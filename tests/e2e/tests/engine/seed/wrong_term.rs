@@ -6,19 +6,19 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use runner::Problem;
-use runner::capabilities::NoCapabilities;
-use runner::cluster::etcd::{EtcdCluster, EtcdLock};
-use runner::cluster::{Result as ClusterResult, Version};
-use runner::event::{Event, EventKind, EventSink};
-use runner::launch::{MemberConfig, ProcessConfig, ProcessLauncher};
-use runner::pipeline::{
+use runner_config::capabilities::NoCapabilities;
+use runner_core::Problem;
+use runner_core::cluster::{Result as ClusterResult, Version};
+use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::pipeline::{
     Comparison, Copied, CopyError, Gate, Identity, Interrupt, JoinPlan, Journal, Launcher, OnApprovalTimeout, Operation,
     Outcome, Purpose, Seed as Seeding, Seeder, Services, SilentLearner, Source, StaleLearner, Tell, Timeouts, execute,
 };
-use runner::plugins::Plugins;
-use runner::seed::{Contents, Copier, Draft, LocalDisk};
+use runner_etcd::{EtcdCluster, EtcdLock};
 use runner_harness::{RealCluster, Tls, free_port, of_minor};
+use runner_host::Plugins;
+use runner_launch::{MemberConfig, ProcessConfig, ProcessLauncher};
+use runner_seed::{Contents, Copier, Draft, LocalDisk};
 
 /// Copies as runner does, but then writes the files with another term.
 struct Liar {
@@ -144,7 +144,9 @@ async fn joins_all_the_same(minor: &str, members: usize, wrong: fn(u64) -> u64) 
     assert_eq!(list.members().iter().filter(|m| !m.is_learner()).count(), members + 1);
     let identity = Identity {
         cluster_id: list.header().expect("a header").cluster_id(),
-        member_id: runner::cluster::MemberId(list.members().iter().find(|m| m.name() == "new").expect("it joined").id()),
+        member_id: runner_core::cluster::MemberId(
+            list.members().iter().find(|m| m.name() == "new").expect("it joined").id(),
+        ),
     };
     launcher.stop(&identity).await.expect("it stops");
 }

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use runner::cluster::remedy::{Only, Remedy};
+use runner_core::cluster::remedy::{Only, Remedy};
 use runner_harness::{Family, SOON, Spawned, in_a_network_of_its_own, newest, repository};
 
 use super::site::{Site, done};

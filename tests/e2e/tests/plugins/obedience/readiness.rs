@@ -121,7 +121,7 @@ async fn a_bundle_holds_all_that_the_digest_covers() {
     let scratch = runner_harness::Scratch::new();
     scratch.write("rules/a.rego", "package etcd\n\ndeny contains \"no\" if input.change.operation in data.frozen\n");
     scratch.write("data.yaml", "frozen: [join]\n");
-    scratch.write("own/summary.wasm", runner::plugins::Builtin::find("builtin:run-summary".as_ref()).unwrap().component.0);
+    scratch.write("own/summary.wasm", runner_host::Builtin::find("builtin:run-summary".as_ref()).unwrap().component.0);
     let plugins = "\n  - {source: 'builtin:rego', settings: {files: [rules], dataFiles: [data.yaml]}}\n  - {source: own}";
     let (policy, target) = (write_policy(&scratch, "prod", plugins), scratch.join("target/policy.yaml"));
     let (archive, store) = (scratch.join("bundle.tar.gz"), format!("--store={}", show(&scratch.join("store"))));

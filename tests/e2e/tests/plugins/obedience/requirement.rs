@@ -122,7 +122,7 @@ async fn the_digest_covers_a_component_and_no_secret() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
     let scratch = &stage.cluster.scratch;
     let install = |name: &str| {
-        let builtin = runner::plugins::Builtin::find(format!("builtin:{name}").as_ref()).unwrap();
+        let builtin = runner_host::Builtin::find(format!("builtin:{name}").as_ref()).unwrap();
         scratch.write("own.wasm", builtin.component.0);
     };
     let policy = write_policy(scratch, "prod", "\n  - {source: own.wasm, grants: {secrets: {token: {env: TOKEN}}}}");

@@ -104,7 +104,7 @@ async fn a_stale_job_does_not_bring_a_deleted_freeze_back_after_many_edits_of_an
 #[tokio::test]
 async fn of_two_edits_that_began_together_one_fails() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
-    let client = std::sync::Arc::new(runner::cluster::etcd::EtcdCluster::new(None).unwrap());
+    let client = std::sync::Arc::new(runner_etcd::EtcdCluster::new(None).unwrap());
     let open =
         async || PolicyEditor::open(client.clone(), &stage.cluster.endpoints(), |text| panic!("{text}")).await.unwrap();
     let read = |name, plugins| pack(&write_policy(&stage.cluster.scratch, name, plugins)).unwrap().0;
@@ -162,7 +162,7 @@ async fn a_stored_rule_that_cannot_be_loaded_undoes_no_resumed_join() {
     join.event("step-started", "sync", SOON).await;
     join.kill();
 
-    let client = std::sync::Arc::new(runner::cluster::etcd::EtcdCluster::new(None).unwrap());
+    let client = std::sync::Arc::new(runner_etcd::EtcdCluster::new(None).unwrap());
     let (broken, _) = pack(&write_policy(&stage.cluster.scratch, "prod", &FREEZE.replace("'false'", "'later('"))).unwrap();
     PolicyEditor::open(client, &stage.cluster.endpoints(), |text| panic!("{text}"))
         .await

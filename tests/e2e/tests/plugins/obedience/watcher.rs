@@ -63,7 +63,7 @@ async fn it_notices_another_component_and_a_deleted_rule() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
     let scratch = &stage.cluster.scratch;
     let install = |name: &str| {
-        scratch.write("own.wasm", runner::plugins::Builtin::find(format!("builtin:{name}").as_ref()).unwrap().component.0);
+        scratch.write("own.wasm", runner_host::Builtin::find(format!("builtin:{name}").as_ref()).unwrap().component.0);
     };
     let own = "\n  - {source: own.wasm}";
     let hold = "\n  - {source: 'builtin:cel-rules', settings: {promotion: [{expression: 'false'}]}}";

@@ -7,9 +7,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use runner::plugins::StandalonePlugin;
-use runner::scenario;
+use runner_devkit::scenario;
 use runner_harness::{Scratch, compiled_cache, repository, target_dir};
+use runner_host::StandalonePlugin;
 use serde_json::{Value, json};
 
 use super::generator::make_rules;

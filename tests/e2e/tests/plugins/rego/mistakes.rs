@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use runner::plugins::StandalonePlugin;
-use runner::scenario;
+use runner_devkit::scenario;
+use runner_host::StandalonePlugin;
 use serde_json::{Value, json};
 
 use super::like_opa::load_plugin;

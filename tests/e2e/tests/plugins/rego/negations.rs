@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use runner::plugins::StandalonePlugin;
-use runner::scenario;
+use runner_devkit::scenario;
 use runner_harness::{Finished, SOON, Spawned, Stage, Tls, newest};
+use runner_host::StandalonePlugin;
 use serde_json::{Value, json};
 
 use super::like_opa::load_plugin;

@@ -112,7 +112,6 @@ pub enum DataDir {
 
 impl DataDir {
     /// Returns whose data this is, or `None` unless it is a member's whole data.
-    #[doc(hidden)]
     pub fn identify(&self) -> Option<Identity> {
         match *self {
             Self::Member { cluster_id, member_id } => Some(Identity { cluster_id, member_id }),

@@ -65,7 +65,6 @@ pub struct Finding {
     pub member: Option<String>,
 }
 
-#[doc(hidden)]
 impl Finding {
     /// Creates a finding without a remedy, which is about no member.
     pub fn new(severity: Severity, code: &str, message: impl Into<String>) -> Self {

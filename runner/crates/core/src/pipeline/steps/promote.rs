@@ -16,7 +16,7 @@ use crate::pipeline::gate::{GateDecision, Window};
 use crate::pipeline::journal::Record;
 use crate::pipeline::learner_link::ONE_WAY_TIMEOUT;
 use crate::pipeline::plan::workflow::Role;
-use crate::pipeline::proof::{Proof, VoterChange, prove};
+use crate::pipeline::proof::{Gaps, Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::{Failure, history};
@@ -123,9 +123,9 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
         let change = VoterChange { leaves: None, joins: Some(&candidate), successor: None };
         let proven = prove(&*run.services.cluster, &view, change).await;
         let endpoint = match run.noted(proven) {
-            Ok(Proof::Given { leader, unproved }) => {
-                if !unproved.is_empty() && !run.member.promotion_sent {
-                    warn_unproved(run, &unproved);
+            Ok(Proof::Given { leader, gaps }) => {
+                if !run.member.promotion_sent {
+                    warn_of_gaps(run, &gaps);
                 }
                 leader
             }
@@ -174,13 +174,21 @@ pub(super) async fn approved_again(run: &mut Run) -> Result<(), Failure> {
     Sync(Role::Voter).run(run).await.map(drop)
 }
 
-fn warn_unproved(run: &mut Run, voters: &[String]) {
-    let text = format!(
-        "{} serves no metrics at its client URL, as with --listen-client-http-urls: it is not proved that it can connect to the \
-         learner and hears it",
-        voters.join(", ")
-    );
-    findings::warn(run, "links-not-checked", &text);
+fn warn_of_gaps(run: &mut Run, gaps: &Gaps) {
+    if !gaps.voters_without_metrics.is_empty() {
+        let text = format!(
+            "{} serves no metrics at its client URL, as with --listen-client-http-urls: it is not proved that it can connect to \
+             the learner and hears it",
+            gaps.voters_without_metrics.join(", ")
+        );
+        findings::warn(run, "links-not-checked", &text);
+    }
+    if let Some(error) = &gaps.member_list_error {
+        let text = format!(
+            "not checked: whether the learner has the leader's member list, because its peer port cannot be read: {error}"
+        );
+        findings::warn(run, "not-checked", &text);
+    }
 }
 
 enum Refused {
@@ -203,7 +211,7 @@ async fn read_vote(run: &mut Run, id: MemberId, max_voters: Option<usize>) -> Re
 
 /// Returns why the gate is closed at the moment, or `None` if it is open.
 async fn not_steady(run: &mut Run, id: MemberId) -> Result<Option<String>, Failure> {
-    let seen = look_again(run, id, false).await.map_err(|e| Failure::cluster("cannot follow the learner's progress", &e))?;
+    let seen = look_again(run, id).await.map_err(|e| Failure::cluster("cannot follow the learner's progress", &e))?;
     let Some(seen) = seen else {
         run.member.window = Window::default();
         return Ok(Some("the leader does not answer".to_owned()));

@@ -12,7 +12,6 @@ use crate::pipeline::step::run_steps;
 use crate::pipeline::steps::{self, CheckFor};
 use crate::pipeline::{Conclusion, Failure, Interrupt, JoinPlan, Journal, Services, findings};
 use crate::terms::{Outcome, RunKind};
-use crate::unchecked;
 
 /// How long to wait for plugins in monitor mode. The limit of a single call is far lower.
 const MONITOR_TIMEOUT: Duration = Duration::from_secs(60);
@@ -20,19 +19,19 @@ const MONITOR_TIMEOUT: Duration = Duration::from_secs(60);
 /// Checks whether a join would be accepted now. Runs only the steps discover and check, changes nothing, and calls no
 /// notifier.
 pub async fn check_only(plan: JoinPlan, services: Services, interrupt: Interrupt) -> Conclusion {
-    unchecked::collect(check(plan, services, interrupt, Some(CheckFor::Member))).await.unwrap_or_else(Failure::conclude)
+    check(plan, services, interrupt, Some(CheckFor::Member)).await.unwrap_or_else(Failure::conclude)
 }
 
 /// Checks whether the cluster is healthy enough for a worker node to join, with the built-in checks that are about the
 /// cluster, and with the plugins. Uses only the name, the endpoints and the time limits of the plan, and does not use
 /// the launcher.
 pub async fn check_for_worker(plan: JoinPlan, services: Services, interrupt: Interrupt) -> Conclusion {
-    unchecked::collect(check(plan, services, interrupt, Some(CheckFor::Worker))).await.unwrap_or_else(Failure::conclude)
+    check(plan, services, interrupt, Some(CheckFor::Worker)).await.unwrap_or_else(Failure::conclude)
 }
 
 /// Tries any plan against the checks and the policy. Changes nothing, and calls no notifier.
 pub async fn dry_run(plan: JoinPlan, services: Services, interrupt: Interrupt) -> Conclusion {
-    unchecked::collect(check(plan, services, interrupt, None)).await.unwrap_or_else(Failure::conclude)
+    check(plan, services, interrupt, None).await.unwrap_or_else(Failure::conclude)
 }
 
 /// Checks a node that is to join, or without one the plan's own workflow. Fails only if the run cannot begin.
