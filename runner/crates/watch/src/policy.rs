@@ -129,22 +129,12 @@ impl<'a, H: Host> PolicyKeeper<'a, H> {
             && (!is_quiet || self.keys_read_at.elapsed() >= QUIET_READ_INTERVAL)
         {
             self.keys_read_at = Instant::now();
-            keys = self.read_and_mark(&*sighting.connection.cluster, endpoint).await;
+            keys = sighting.connection.cluster.read_policy_keys(endpoint).await.ok();
         }
         let is_forced = is_blocked && self.forced_at.elapsed() >= FORCED_READ_INTERVAL;
         let has_changed = self.refresh(keys, is_forced).await;
         self.report_trouble();
         has_changed
-    }
-
-    /// Also closes the gap that an old node's `policy require` leaves until the next change.
-    async fn read_and_mark(&self, cluster: &dyn Cluster, endpoint: &str) -> Option<PolicyKeys> {
-        let keys = cluster.read_policy_keys(endpoint).await.ok()?;
-        if keys.lacks_marker() && cluster.write_policy_keys(endpoint, &keys, &keys.with_marker()).await == Ok(true) {
-            self.observer
-                .say("restored the marker that keeps runner 0.1.0 from getting past the cluster's policies".to_owned());
-        }
-        Some(keys)
     }
 
     /// Takes the keys if they were read, and the files if they have changed. Returns whether anything has changed.

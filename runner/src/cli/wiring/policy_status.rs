@@ -218,7 +218,7 @@ fn describe_time(rehearsal: &Rehearsal) -> Option<String> {
 }
 
 /// Returns the warnings about policies that cannot be loaded or are not guarded. A rule's refusal is none.
-pub(crate) fn list_warnings(keys: &PolicyKeys, rehearsal: Option<&Rehearsal>) -> Vec<Finding> {
+pub(crate) fn list_warnings(rehearsal: Option<&Rehearsal>) -> Vec<Finding> {
     let warn = |code: &str, message: String, remedy: Option<String>| Finding {
         remedy,
         ..Finding::warning(code, one_line(&message, MAX_LINE_CHARS))
@@ -231,15 +231,6 @@ pub(crate) fn list_warnings(keys: &PolicyKeys, rehearsal: Option<&Rehearsal>) ->
     for problem in rehearsal.iter().flat_map(|it| &it.left_out) {
         let message = format!("a repair from this node would leave out a plugin: {}", problem.message);
         warnings.push(warn("plugins-unusable", message, problem.hints.first().cloned()));
-    }
-    if keys.lacks_marker() {
-        let message =
-            "runner 0.1.0 could get past the cluster's policies, because the marker that stops it is gone".to_owned();
-        let remedy = format!(
-            "repeat {} with the current policy, and upgrade the node that has runner 0.1.0",
-            runner!("policy apply FILE")
-        );
-        warnings.push(warn("policy-marker-missing", message, Some(remedy)));
     }
     warnings
 }

@@ -27,11 +27,8 @@ impl PolicyKeys {
     /// Returns the keys with this policy in the place of the one of its name. `goes_back` allows a digest that was retired.
     pub fn with_stored(&self, policy: &StoredPolicy, goes_back: bool) -> Result<Self, Failure> {
         let before = self.find_replaceable(&policy.id.name)?;
-        // Only a readable requirement can have the marker.
-        self.read_replaceable_requirement()?;
-        self.read_requirement()?;
         if before.as_ref().is_some_and(|before| before.has_same_content(policy)) {
-            return Ok(self.with_marker());
+            return Ok(self.clone());
         }
         if self.find_key(&policy.id.name).is_none() && self.list_names().len() >= MAX_POLICIES {
             return Err(Failure::refusal(
@@ -44,7 +41,7 @@ impl PolicyKeys {
         let before = before.map(|before| before.id);
         let mut after = self.with_succession(before.as_slice(), std::slice::from_ref(&policy.id), goes_back)?;
         after.values.insert(Self::name_key(&policy.id.name).into_bytes(), policy.encode().into_bytes());
-        Ok(after.with_marker())
+        Ok(after)
     }
 
     /// Returns the keys without the policy of this name. No other key stands in the way of that.
@@ -52,7 +49,7 @@ impl PolicyKeys {
         let before = self.find_replaceable(name)?.map(|before| before.id);
         let mut after = self.with_succession(before.as_slice(), &[], true).unwrap_or_else(|_| self.clone());
         after.values.retain(|key, _| Some(key) != self.find_key(name));
-        Ok(after.with_marker())
+        Ok(after)
     }
 
     /// Returns the keys with a requirement of these policies, beside the accepted ones if `adds`.
@@ -66,7 +63,7 @@ impl PolicyKeys {
         let accepted = before.map(|requirement| requirement.policies).unwrap_or_default();
         let requirement = Requirement::new(accepted.iter().filter(|_| adds).chain(policies).cloned());
         if accepted == requirement.policies {
-            return Ok(self.with_marker());
+            return Ok(self.clone());
         }
         Ok(self.with_succession(&accepted, &requirement.policies, goes_back || adds)?.with_requirement(Some(requirement)))
     }
@@ -89,6 +86,15 @@ impl PolicyKeys {
         let has_unknown = after.iter().any(|policy| !before.contains(policy));
         before.retain(|policy| has_unknown && !after.contains(policy));
         before
+    }
+
+    fn with_requirement(&self, requirement: Option<Requirement>) -> Self {
+        let (mut after, key) = (self.clone(), Requirement::KEY.as_bytes());
+        match requirement {
+            Some(requirement) => after.values.insert(key.to_vec(), stored_key::encode(&requirement).into_bytes()),
+            None => after.values.remove(key),
+        };
+        after
     }
 
     fn read_retired(&self) -> Result<Vec<PolicyId>, KeyError> {

@@ -17,16 +17,6 @@ fn apply_all(versions: &[&str]) -> PolicyKeys {
     versions.iter().fold(PolicyKeys::default(), |keys, version| keys.with_stored(&make(version), false).unwrap())
 }
 
-/// Returns the requirement as runner 0.1.0 reads it.
-fn read_as_old(keys: &PolicyKeys) -> Option<Requirement> {
-    keys.values.get(Requirement::KEY.as_bytes()).map(|value| serde_json::from_slice(value).unwrap())
-}
-
-fn is_old_node_refused(keys: &PolicyKeys, version: &str) -> bool {
-    let applied = [AppliedPolicy::new(name(version), "policy.yaml".into())];
-    read_as_old(keys).is_some_and(|requirement| requirement.find_objection(&applied).is_some())
-}
-
 #[test]
 fn a_replaced_or_deleted_policy_comes_back_only_on_purpose() {
     let keys = apply_all(&["1", "2"]);
@@ -78,30 +68,15 @@ fn only_a_rollout_in_two_steps_returns_to_an_earlier_policy() {
 }
 
 #[test]
-fn the_old_release_is_refused_exactly_while_a_policy_is_stored() {
-    for required in [&[][..], &[name("file")]] {
-        let before = PolicyKeys::default().with_required(required, false, false).unwrap();
-        let stored = before.with_stored(&make("1"), false).unwrap();
-        assert!(["file", "1"].iter().all(|version| is_old_node_refused(&stored, version)) && !stored.lacks_marker());
-        assert_eq!(stored.read_requirement(), before.read_requirement());
-        assert!(is_old_node_refused(&stored.without_required().unwrap(), "file"));
-        assert!(is_old_node_refused(&stored.with_required(&[name("next")], false, false).unwrap(), "next"));
-        assert_eq!(read_as_old(&stored.without_stored("prod").unwrap()), read_as_old(&before));
-    }
-}
-
-#[test]
-fn a_marker_that_the_old_release_has_undone_is_restored_with_what_it_has_required() {
-    let stored = apply_all(&["1"]).with_required(&[name("file")], false, false).unwrap();
-    let held = read_as_old(&stored).unwrap().policies;
-    for (written, meant) in
-        [([held, vec![name("x")]].concat(), vec![name("file"), name("x")]), (vec![name("x")], vec![name("x")])]
-    {
-        let undone = put(stored.clone(), Requirement::KEY, &serde_json::to_string(&Requirement::new(written)).unwrap());
-        assert!(undone.lacks_marker() && !is_old_node_refused(&undone, "x"));
-        let restored = undone.with_marker();
-        assert!(!restored.lacks_marker() && is_old_node_refused(&restored, "x"));
-        assert_eq!(restored.read_requirement().unwrap().unwrap().policies, meant);
+fn a_marked_requirement_is_read_as_its_author_has_meant_it() {
+    let marker = PolicyId::new("that it stores".to_owned(), "stored".to_owned());
+    let held = PolicyId::new("prod".to_owned(), "held:sha256:file".to_owned());
+    for (written, meant) in [(vec![marker.clone()], vec![]), (vec![marker, held], vec![name("file")])] {
+        let keys = put(apply_all(&["1"]), Requirement::KEY, &stored_key::encode(&Requirement::new(written)));
+        assert_eq!(keys.list_required_ids(), meant);
+        let added = keys.with_required(&[name("next")], true, false).unwrap();
+        assert_eq!(added.list_required_ids(), [meant, vec![name("next")]].concat());
+        assert!(!keys.without_stored("prod").unwrap().without_required().unwrap().has_policy());
     }
 }
 
@@ -120,7 +95,11 @@ fn a_key_that_cannot_be_used_refuses_and_hides_no_other() {
 fn a_key_of_a_later_release_is_never_rewritten() {
     for key in ["/runner.dev/policies/prod", RETIRED_KEY, Requirement::KEY] {
         let keys = put(apply_all(&["1"]), key, r#"{"version":3}"#);
-        assert_eq!(keys.with_stored(&make("2"), true).unwrap_err().code(), Some(Code::UpgradeNeeded), "{key}");
+        let edited = match key {
+            Requirement::KEY => keys.with_required(&[name("2")], false, true),
+            _ => keys.with_stored(&make("2"), true),
+        };
+        assert_eq!(edited.unwrap_err().code(), Some(Code::UpgradeNeeded), "{key}");
         let after = keys.without_stored("prod").unwrap_or(keys);
         assert_eq!(after.values[key.as_bytes()], br#"{"version":3}"#);
     }

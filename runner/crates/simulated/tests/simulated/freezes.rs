@@ -345,21 +345,6 @@ fn a_replacement_that_is_resumed_after_its_removal_asks_the_stored_promotion_rul
 }
 
 #[test]
-fn a_change_restores_the_marker() {
-    let world = Way::Remove.set_up();
-    store(world.verdicts(), &world.simulation, AddedRules::default());
-    let undone = world.simulation.edit_policy_keys(|keys| {
-        let mut keys = keys.clone();
-        keys.values.remove(Requirement::KEY.as_bytes());
-        keys
-    });
-    assert!(undone.lacks_marker());
-
-    assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Removed);
-    assert!(!world.simulation.edit_policy_keys(Clone::clone).lacks_marker());
-}
-
-#[test]
 fn a_deleted_or_relaxed_gate_frees_a_replacement_that_has_removed_its_voter() {
     for (further, is_deleted) in [(None, true), (Some("other"), true), (Some("freeze"), false)] {
         let world = Way::ReplaceDown.set_up();

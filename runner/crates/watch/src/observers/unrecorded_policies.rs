@@ -18,10 +18,6 @@ pub(super) struct PolicyFollower {
 impl PolicyFollower {
     /// `keys` are those that the watcher has last read.
     pub(super) async fn look(&mut self, sighting: Sighting, keys: &PolicyKeys) -> Result<()> {
-        // A policy that another tool deletes leaves its marker behind, so a cluster without any key has had no such policy.
-        if self.recorded.is_none() && keys.values.is_empty() {
-            return Ok(());
-        }
         let seen = keys.list_stored_ids();
         let Some(endpoint) = sighting.voter_endpoints.first().filter(|_| self.recorded.as_ref() != Some(&seen)) else {
             return Ok(());

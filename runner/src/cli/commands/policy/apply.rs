@@ -55,9 +55,6 @@ and every node then need a trust entry in /etc/runner/trust.toml, or in the file
 
 This guards against mistakes, and not against etcdctl or kubeadm.";
 
-const OLD_RELEASES: &str = "if a node still has runner 0.1.0, upgrade that node: 0.1.0 refuses every change under a stored policy, \
-    and its earliest builds ignore the policy";
-
 const SIGNED_NOTE: &str = "every node and watcher needs runner 0.3.0, and a trust entry that allows this policy; runner 0.2.0 and \
     earlier versions refuse every change while the cluster stores a signed policy";
 
@@ -78,7 +75,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let rehearsal = Box::pin(own.rehearse(&inquiry, &editor.view, &after, false, args.at, defaults)).await;
     rehearsal.iter().flat_map(render_rehearsal).for_each(|line| printer.say(&printer.stderr.style.clean(&line)));
     let unmet = rehearsal.iter().filter_map(|rehearsal| rehearsal.unmet.clone());
-    list_warnings(&after, rehearsal.as_ref())
+    list_warnings(rehearsal.as_ref())
         .into_iter()
         .map(|it| it.message)
         .chain(unmet)
@@ -86,25 +83,21 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         .for_each(|it| context.print_warning(&it));
     if stored.artifact.is_some() && is_new {
         printer.say(SIGNED_NOTE);
-    } else if editor.keys.list_names().is_empty() {
-        printer.say(OLD_RELEASES);
     }
 
-    let lacks_marker = editor.keys.lacks_marker();
     if !args.dry_run {
         let question = format!("Store the policy {id} for all nodes of the cluster {:x}?", editor.view.cluster_id);
         confirm(&question, args.yes || !is_new)?;
         editor.apply(&stored, args.go_back).await?;
     }
     let text = match (is_new, args.dry_run) {
-        (false, false) if lacks_marker => format!("the cluster stores the policy {id} already, and has its marker again"),
         (false, _) => format!("the cluster stores the policy {id} already; nothing was changed"),
         (true, true) => format!("the cluster would store the policy {id}; nothing was changed"),
         (true, false) => {
             format!("the cluster stores the policy {id}, which applies from now on{}", describe_scope(&checked))
         }
     };
-    let changed = (is_new || lacks_marker) && !args.dry_run;
+    let changed = is_new && !args.dry_run;
     let mut document = json!({ "policy": id, "changed": changed, "difference": difference, "rehearsal": rehearsal });
     if let Some(artifact) = &stored.artifact {
         document["artifact"] = json!(artifact);

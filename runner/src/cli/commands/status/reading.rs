@@ -61,7 +61,7 @@ impl Reading {
                     if rehearsal.as_ref().is_some_and(|it| !it.unusable.is_empty() || !it.left_out.is_empty()) {
                         stored.iter_mut().for_each(StoredStatus::note_unusable_plugin);
                     }
-                    diagnosis.causes.extend(list_warnings(&keys, rehearsal.as_ref()).into_iter().map(Cause::from));
+                    diagnosis.causes.extend(list_warnings(rehearsal.as_ref()).into_iter().map(Cause::from));
                     diagnosis.causes.sort_by_key(|cause| Reverse(cause.severity));
                 }
                 Err(error) => requirement = Some(Err(error.to_string())),

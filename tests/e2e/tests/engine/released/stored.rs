@@ -122,7 +122,9 @@ async fn the_policies_the_history_and_the_old_members_of_a_release_are_read() {
 #[ignore = "cargo xtask test --full"]
 async fn todays_policies_and_history_have_every_field_that_a_release_reads() {
     for release in list_releases_with("cluster") {
-        let released = read_keys(&read(&release.join("cluster/keys.json")));
+        let mut released = read_keys(&read(&release.join("cluster/keys.json")));
+        // In these clusters the key has only the marker for runner 0.1.0, which no other release needs.
+        released.remove(runner_core::requirement::Requirement::KEY);
         let today = read_keys(&fill_cluster(&release).await["keys.json"]);
         assert_eq!(today.len(), released.len(), "{today:#?}");
         for ((key, released), today) in released.iter().zip(today.values()) {

@@ -52,8 +52,6 @@ async fn one_apply_freezes_every_change_and_one_delete_ends_that() {
     assert_eq!(stage.list().await.iter().filter(|(_, is_learner)| !is_learner).count(), 3);
 
     apply(&stage, "keep", " []\n  watch: {except: [by-hand]}", &["--yes"]).await.expect_code(0);
-    stage.cluster.client().await.delete("/runner.dev/required-policy", None).await.unwrap();
-    wait_for_words(&watcher, "restored the marker").await;
     delete(&stage, "freeze").await.expect_code(0);
     wait_for_words(&watcher, "except by-hand").await;
     assert!(stage.list().await.contains(&(learner.peer_url.clone(), true)));
@@ -117,7 +115,7 @@ async fn of_two_edits_that_began_together_one_fails() {
     other.apply(&read("other", SUMMARY), false).await.unwrap();
     deleting.delete("prod").await.unwrap();
     let keys = open().await.keys;
-    assert!(keys.list_names() == ["other"] && !keys.lacks_marker(), "{keys:?}");
+    assert_eq!(keys.list_names(), ["other"]);
 }
 
 #[tokio::test]
@@ -181,14 +179,10 @@ async fn a_stored_rule_that_cannot_be_loaded_undoes_no_resumed_join() {
 async fn no_flag_loosens_the_stored_gate_but_the_override_drops_it() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
     apply(&stage, "prod", " []\n  gate: {maxLag: 7}", &["--yes"]).await.expect_code(0);
-    stage.cluster.client().await.delete("/runner.dev/required-policy", None).await.unwrap();
-    let list_codes = async || read_json(&run(&stage, None, &["status"]).await)["problems"].to_string();
-    assert!(list_codes().await.contains("policy-marker-missing"));
 
     run(&stage, None, &["join", "--max-lag=500"]).await.expect_code(0);
     let record = stage.node.records().pop().unwrap();
     assert_eq!((&record["gate"]["maxLag"], &record["policies"][0]["file"]), (&7.into(), &KEY.into()), "{record:#}");
-    assert!(!list_codes().await.contains("policy-marker-missing"));
 
     let applied = apply(&stage, "prod", &format!("{FREEZE}\n  gate: {{stability: 1h}}"), &["--yes"]).await.expect_code(0);
     assert_eq!(read_json(&applied)["rehearsal"]["stabilityMs"], 3_600_000);

@@ -76,7 +76,6 @@ pub(super) async fn admit(run: &mut Run, view: &View) -> Result<bool, Failure> {
     };
     if let Ok(keys) = &keys {
         stored_policies::remember(run, keys.list_stored());
-        stored_policies::restore_marker(run, view, keys).await;
     }
     let (has_changed, file_error) = refresh(run, is_judged).await;
 

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout};
 
-use super::policy::warn_once;
 use crate::cluster::{Reason, View};
 use crate::pipeline::Failure;
 use crate::pipeline::backoff::{Backoff, observed};
@@ -60,19 +59,5 @@ pub(super) async fn poll(run: &mut Run) {
             }
             return remember(run, stored);
         }
-    }
-}
-
-/// Writes the marker again if runner 0.1.0 has undone it. No change depends on that.
-pub(super) async fn restore_marker(run: &mut Run, view: &View, keys: &PolicyKeys) {
-    let wanted = keys.with_marker();
-    if run.checks.is_dry_run || wanted == *keys {
-        return;
-    }
-    let endpoint = view.endpoints().into_iter().next().unwrap_or_default();
-    if let Err(error) = run.services.cluster.write_policy_keys(&endpoint, keys, &wanted).await
-        && keys.lacks_marker()
-    {
-        warn_once(run, "policy-marker-missing", &format!("runner 0.1.0 could get past the cluster's policies: {error}"));
     }
 }
