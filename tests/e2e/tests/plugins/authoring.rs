@@ -185,18 +185,6 @@ fn a_rust_project_builds_at_once() {
     call_facts::add_probe(&place.path("many"), "rust");
     done(&place.build("many"));
     assert!(done(&test_call_facts(&place)).contains("2 passed"));
-
-    // A project of an earlier release that has flags only for the target without WASI is still built for that target.
-    let place = Place::new();
-    place.new_project("old", "rust", &["promotion"]);
-    let config = "[target.wasm32-unknown-unknown]\nlinker = 'wasm-component-ld'\nrustflags = ['--cfg=mine']\n[target.wasm32-wasip2]\n";
-    fs::write(place.path("old/.cargo/config.toml"), config).unwrap();
-    edit(&place.path("old/src/lib.rs"), "runner_plugin::export!", "#[cfg(mine)]\nrunner_plugin::export!");
-    let words = done(&place.build("old"));
-    assert!(
-        words.contains("warning: building for wasm32-unknown-unknown") && !words.contains("interfaces: no files"),
-        "{words}"
-    );
 }
 
 #[test]
@@ -365,7 +353,7 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 
 /// A plugin for a tool that knows nothing of runner.
 const WITHOUT_SDK: &str = r#"
-import { get } from "runner:plugin/settings@0.1.1";
+import { get } from "runner:plugin/settings@0.1.4";
 export const configuration = { validate: () => [] };
 export const promotion = {
     evaluate(cluster, candidate, window) {
@@ -391,7 +379,7 @@ fn the_printed_contract_is_enough_for_another_tool() {
         fs::create_dir_all(wit.join("deps")).unwrap();
         fs::write(
             wit.join("world.wit"),
-            "package local:mine;\nworld mine { include runner:plugin/promotion-plugin@0.1.1; }\n",
+            "package local:mine;\nworld mine { include runner:plugin/promotion-plugin@0.1.4; }\n",
         )
         .unwrap();
         if form == "text" {

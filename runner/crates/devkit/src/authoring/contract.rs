@@ -6,54 +6,15 @@ use std::path::Path;
 use wit_parser::{Resolve, SourceMap, UnresolvedPackageGroup, WorldId};
 
 use super::Project;
-use super::files::{self, Carried};
+use super::files;
 use runner_config::grants::Capability;
 use runner_core::Problem;
 
 /// The contract's version.
 pub const VERSION: &str = "0.1.4";
 
-/// The versions that a plugin's sources may name, oldest first.
-pub const SUPPORTED_VERSIONS: &[&str] = &[DEFAULT_EXPORT_VERSION, "0.1.2", "0.1.3", VERSION];
-
-/// The first two of [`SUPPORTED_VERSIONS`]. It cannot grow, because its length is part of its released type.
-pub const VERSIONS: [&str; 2] = [DEFAULT_EXPORT_VERSION, "0.1.2"];
-
-/// The version that is handed to other tools unless they ask for another. It never changes: their worlds name a version,
-/// and two versions side by side would change the names in their generated bindings.
-pub const DEFAULT_EXPORT_VERSION: &str = "0.1.1";
-
-const FILES_0_1_1: &[Carried] = &[
-    ("etcd.wit", include_str!("../../../../../wit/released/0.1.1/etcd.wit")),
-    ("http.wit", include_str!("../../../../../wit/released/0.1.1/http.wit")),
-    ("kubernetes.wit", include_str!("../../../../../wit/released/0.1.1/kubernetes.wit")),
-    ("plugin.wit", include_str!("../../../../../wit/released/0.1.1/plugin.wit")),
-    ("probes.wit", include_str!("../../../../../wit/released/0.1.1/probes.wit")),
-    ("random.wit", include_str!("../../../../../wit/released/0.1.1/random.wit")),
-    ("secrets.wit", include_str!("../../../../../wit/released/0.1.1/secrets.wit")),
-];
-
-const FILES_0_1_2: &[Carried] = &[
-    ("change.wit", include_str!("../../../../../wit/released/0.1.2/change.wit")),
-    ("etcd.wit", include_str!("../../../../../wit/released/0.1.2/etcd.wit")),
-    ("http.wit", include_str!("../../../../../wit/released/0.1.2/http.wit")),
-    ("kubernetes.wit", include_str!("../../../../../wit/released/0.1.2/kubernetes.wit")),
-    ("plugin.wit", include_str!("../../../../../wit/released/0.1.2/plugin.wit")),
-    ("probes.wit", include_str!("../../../../../wit/released/0.1.2/probes.wit")),
-    ("random.wit", include_str!("../../../../../wit/released/0.1.2/random.wit")),
-    ("secrets.wit", include_str!("../../../../../wit/released/0.1.2/secrets.wit")),
-];
-
-const FILES_0_1_3: &[Carried] = &[
-    ("change.wit", include_str!("../../../../../wit/released/0.1.3/change.wit")),
-    ("etcd.wit", include_str!("../../../../../wit/released/0.1.3/etcd.wit")),
-    ("http.wit", include_str!("../../../../../wit/released/0.1.3/http.wit")),
-    ("kubernetes.wit", include_str!("../../../../../wit/released/0.1.3/kubernetes.wit")),
-    ("plugin.wit", include_str!("../../../../../wit/released/0.1.3/plugin.wit")),
-    ("probes.wit", include_str!("../../../../../wit/released/0.1.3/probes.wit")),
-    ("random.wit", include_str!("../../../../../wit/released/0.1.3/random.wit")),
-    ("secrets.wit", include_str!("../../../../../wit/released/0.1.3/secrets.wit")),
-];
+/// The versions that a JavaScript plugin's imports may name, oldest first.
+pub(crate) const SUPPORTED_VERSIONS: &[&str] = &["0.1.1", "0.1.2", "0.1.3", VERSION];
 
 /// The name of every project's world, in the package [`PACKAGE`].
 pub const WORLD: &str = "plugin";
@@ -66,57 +27,24 @@ pub fn files() -> impl Iterator<Item = (&'static str, &'static str)> {
     files::CONTRACT.iter().copied()
 }
 
-/// Returns version [`DEFAULT_EXPORT_VERSION`] as [`print_text`] does.
-pub fn text() -> String {
-    join_files(FILES_0_1_1)
+/// Returns the whole contract as one WIT text, for tools that take a single file.
+pub fn print_text() -> String {
+    // A package's name is written once, at the top of its first file.
+    let mut texts: Vec<&str> = files().map(|(_, text)| text.trim_end()).collect();
+    texts.sort_by_key(|text| !text.lines().any(|line| line.starts_with("package ")));
+    texts.join("\n\n") + "\n"
 }
 
-/// Returns version [`DEFAULT_EXPORT_VERSION`] as [`encode_package`] does.
+/// Returns the contract as a binary WIT package: the form in which registries keep packages, and which `wkg` and
+/// `wasm-tools` read.
 ///
 /// # Errors
 ///
 /// An error is a bug in runner, and says so.
-pub fn package() -> Result<Vec<u8>, Problem> {
-    encode_package(DEFAULT_EXPORT_VERSION)
-}
-
-/// Returns a version of the whole contract as one WIT text, for tools that take a single file.
-///
-/// # Errors
-///
-/// Fails if the version is not one of [`SUPPORTED_VERSIONS`].
-pub fn print_text(version: &str) -> Result<String, Problem> {
-    find_files(version).map(join_files)
-}
-
-/// Returns a version of the contract as a binary WIT package: the form in which registries keep packages, and which
-/// `wkg` and `wasm-tools` read.
-///
-/// # Errors
-///
-/// Fails if the version is not one of [`SUPPORTED_VERSIONS`].
-pub fn encode_package(version: &str) -> Result<Vec<u8>, Problem> {
+pub fn encode_package() -> Result<Vec<u8>, Problem> {
     let mut resolve = Resolve::default();
-    let package = resolve.push_group(parse(find_files(version)?.iter().copied())?).map_err(|e| bug(&e))?;
+    let package = resolve.push_group(parse(files())?).map_err(|e| bug(&e))?;
     wit_component::encode(&resolve, package).map_err(|e| bug(&e))
-}
-
-fn find_files(version: &str) -> Result<&'static [Carried], Problem> {
-    match version {
-        VERSION => Ok(files::CONTRACT),
-        "0.1.3" => Ok(FILES_0_1_3),
-        "0.1.2" => Ok(FILES_0_1_2),
-        DEFAULT_EXPORT_VERSION => Ok(FILES_0_1_1),
-        _ => Err(Problem::new(format!("this runner has no contract {version}"))
-            .hint(format!("use one of {}", SUPPORTED_VERSIONS.join(", ")))),
-    }
-}
-
-fn join_files(files: &[Carried]) -> String {
-    // A package's name is written once, at the top of its first file.
-    let mut texts: Vec<&str> = files.iter().map(|(_, text)| text.trim_end()).collect();
-    texts.sort_by_key(|text| !text.lines().any(|line| line.starts_with("package ")));
-    texts.join("\n\n") + "\n"
 }
 
 /// Returns a project's world as WIT: the world of each of its roles, and an import for random bytes and for each
@@ -210,18 +138,13 @@ mod tests {
 
     #[test]
     fn the_text_and_the_package_are_the_whole_contract() {
-        let wit = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../wit");
-        for &version in SUPPORTED_VERSIONS {
-            let folder = if version == VERSION { wit.clone() } else { wit.join("released").join(version) };
-            let mut of_files = Resolve::default();
-            of_files.push_path(folder).unwrap();
-            let mut of_text = Resolve::default();
-            of_text.push_str("contract.wit", &print_text(version).unwrap()).unwrap();
-            assert_eq!(printed(&of_text), printed(&of_files));
-            let of_package = wit_component::decode(&encode_package(version).unwrap()).unwrap();
-            assert_eq!(printed(of_package.resolve()), printed(&of_files));
-        }
-        assert_eq!(print_text("0.2.0").unwrap_err().hints, ["use one of 0.1.1, 0.1.2, 0.1.3, 0.1.4"]);
+        let mut of_files = Resolve::default();
+        of_files.push_path(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../wit")).unwrap();
+        let mut of_text = Resolve::default();
+        of_text.push_str("contract.wit", &print_text()).unwrap();
+        assert_eq!(printed(&of_text), printed(&of_files));
+        let of_package = wit_component::decode(&encode_package().unwrap()).unwrap();
+        assert_eq!(printed(of_package.resolve()), printed(&of_files));
     }
 
     #[test]

@@ -1,8 +1,8 @@
-//! Tests that a TypeScript build checks types, and that projects of earlier releases still build.
+//! Tests that a TypeScript build checks types.
 
 use std::fs;
 
-use super::{Place, done, refused};
+use super::{Place, refused};
 
 /// A check that compares methods, one on each line from the third to the fifth.
 const UNCALLED: &str = "import { finding, type HealthCheck } from 'runner-plugin';
@@ -53,24 +53,11 @@ fn a_method_that_is_not_called_fails_the_build() {
 
 #[test]
 #[ignore = "cargo xtask test --full"]
-fn an_earlier_project_builds_with_a_warning() {
+fn the_types_of_an_earlier_project_are_checked_too() {
     let place = Place::new();
     place.new_project("old", "ts", &["health-check"]);
     for (file, text) in EARLIER.into_iter().chain([("src/health-check.ts", UNCALLED)]) {
         fs::write(place.path("old").join(file), text).unwrap();
     }
-    let words = done(&place.build("old"));
-    assert_names_each_mistake(&words);
-    assert!(words.contains("warning: old has wrong types") && words.contains("checkTypes"), "{words}");
-
-    // Such a project has only the tools that its release installed.
-    let (tools, own) = (runner_harness::target_dir().join("tools/javascript/node_modules/.bin"), place.path("bin"));
-    fs::create_dir(&own).unwrap();
-    let system = std::env::var_os("PATH").unwrap();
-    let node = std::env::split_paths(&system).map(|folder| folder.join("node")).find(|file| file.is_file()).unwrap();
-    for tool in [node, tools.join("esbuild"), tools.join("componentize-qjs")] {
-        std::os::unix::fs::symlink(&tool, own.join(tool.file_name().unwrap())).unwrap();
-    }
-    let words = done(&place.command(&["build", "old", "--offline"]).env("PATH", own).output().unwrap());
-    assert!(words.contains("warning: the types of old are not checked"), "{words}");
+    assert_names_each_mistake(&refused(&place.build("old")));
 }

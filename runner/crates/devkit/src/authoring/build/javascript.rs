@@ -36,7 +36,7 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     for role in &project.roles {
         super::source_of(project, &source(project.language, *role))?;
     }
-    let must_check_types = types::is_required(project);
+    let must_check_types = project.language == Language::Ts;
     let packages: Vec<Package> = PACKAGES.into_iter().chain(must_check_types.then_some(types::PACKAGE)).collect();
     let tools = find_or_install(job, &packages)?;
     install_dependencies(job)?;
@@ -75,8 +75,6 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     declared(project, &script)?;
     if must_check_types {
         types::check(project, &tools[2])?;
-    } else if project.language == Language::Ts {
-        types::warn(job);
     }
     files::write(&bundle, &append_source_map(&script, &work.join("bundle.mjs.map"))?)?;
 

@@ -11,9 +11,6 @@ use runner_core::Problem;
 /// The target on which `println!`, `std::time` and the clients of `wasi:http` work.
 const TARGET: &str = "wasm32-wasip2";
 
-/// The target without WASI, which the projects of earlier releases were built for.
-const BARE_TARGET: &str = "wasm32-unknown-unknown";
-
 /// The SDK's manifest for use inside a project. In runner's own sources, the SDK is part of a workspace.
 const SDK_MANIFEST: &str = include_str!("sdk.toml");
 
@@ -37,53 +34,18 @@ pub(super) fn build(job: &Job<'_>) -> Result<(), Problem> {
     let get = ["install Rust: https://rustup.rs", &add_target];
     let cargo = tools::need("cargo", "it is needed to build Rust plugins", &get)?;
     let rustc = tools::need("rustc", "it is needed to build Rust plugins", &get)?;
-    let target = choose_target(job, &rustc)?;
+    if !has_target(project, &rustc)? {
+        return Err(Problem::new(format!("the Rust target {TARGET} is not installed")).hint(add_target));
+    }
     put_sdk(project)?;
-    let component = compile(job, &cargo, target)?;
+    let component = compile(job, &cargo)?;
     std::fs::write(&job.output, component).map_err(|e| files::problem("write", &job.output, &e))
 }
 
-/// Returns [`TARGET`], unless only [`BARE_TARGET`] is installed or fits the project.
-fn choose_target(job: &Job<'_>, rustc: &Path) -> Result<&'static str, Problem> {
-    let config = std::fs::read_to_string(job.project.dir.join(".cargo/config.toml")).unwrap_or_default();
-    let has_target = is_installed(job.project, rustc, TARGET)?;
-    if has_target && !is_set_up_for_bare_target(&config) {
-        return Ok(TARGET);
-    }
-    let add_target = format!("rustup target add {TARGET}");
-    if !is_installed(job.project, rustc, BARE_TARGET)? {
-        return if has_target {
-            Ok(TARGET)
-        } else {
-            Err(Problem::new(format!("the Rust target {TARGET} is not installed")).hint(add_target))
-        };
-    }
-    (job.say)(&format!("warning: building for {BARE_TARGET}, where println! shows nothing and std::time panics"));
-    if has_target {
-        (job.say)(&format!(
-            "hint: to use WASI, add [target.{TARGET}] to .cargo/config.toml, with the same rustflags if there are any"
-        ));
-    } else {
-        (job.say)(&format!("hint: {add_target}"));
-    }
-    Ok(BARE_TARGET)
-}
-
-/// Whether cargo's configuration has a table, or flags, for [`BARE_TARGET`] alone. The project may not build without them.
-fn is_set_up_for_bare_target(config: &str) -> bool {
-    let Ok(config) = toml_edit::Document::parse(config) else { return false };
-    let find_table = |target: &str| config.get("target")?.get(target);
-    match (find_table(BARE_TARGET), find_table(TARGET)) {
-        (Some(bare), Some(wasi)) => bare.get("rustflags").is_some() && wasi.get("rustflags").is_none(),
-        (Some(_), None) => true,
-        (None, _) => false,
-    }
-}
-
 /// Runs cargo, and returns the component.
-fn compile(job: &Job<'_>, cargo: &Path, target: &str) -> Result<Vec<u8>, Problem> {
+fn compile(job: &Job<'_>, cargo: &Path) -> Result<Vec<u8>, Problem> {
     let mut command = Command::new(cargo);
-    command.args(["build", "--release", "--target", target, "--message-format=json-render-diagnostics"]);
+    command.args(["build", "--release", "--target", TARGET, "--message-format=json-render-diagnostics"]);
     if job.offline {
         command.arg("--offline");
     }
@@ -92,7 +54,7 @@ fn compile(job: &Job<'_>, cargo: &Path, target: &str) -> Result<Vec<u8>, Problem
     for host in ["RUSTFLAGS", "CARGO_ENCODED_RUSTFLAGS", "CARGO_BUILD_RUSTFLAGS", "CARGO_BUILD_TARGET"] {
         command.env_remove(host);
     }
-    let of_target = format!("CARGO_TARGET_{}_RUSTFLAGS", target.replace('-', "_").to_ascii_uppercase());
+    let of_target = format!("CARGO_TARGET_{}_RUSTFLAGS", TARGET.replace('-', "_").to_ascii_uppercase());
     command.env(&of_target, format!("{} --cfg=runner_plugin", std::env::var(&of_target).unwrap_or_default()));
     // With this format, cargo prints the diagnostics to stderr as usual, and names the files that it built on stdout.
     let said = tools::read_stdout(command.current_dir(&job.project.dir))?;
@@ -103,10 +65,10 @@ fn compile(job: &Job<'_>, cargo: &Path, target: &str) -> Result<Vec<u8>, Problem
     std::fs::read(&built).map_err(|e| files::problem("read", &built, &e))
 }
 
-/// Whether the toolchain of the project's directory has the standard library for a target.
-fn is_installed(project: &Project, rustc: &Path, target: &str) -> Result<bool, Problem> {
+/// Whether the toolchain of the project's directory has the standard library for [`TARGET`].
+fn has_target(project: &Project, rustc: &Path) -> Result<bool, Problem> {
     let mut command = Command::new(rustc);
-    command.args(["--print", "target-libdir", "--target", target]).current_dir(&project.dir);
+    command.args(["--print", "target-libdir", "--target", TARGET]).current_dir(&project.dir);
     let folder = tools::read_stdout(&mut command)?;
     let mut entries = std::fs::read_dir(folder.trim()).into_iter().flatten().flatten();
     Ok(entries.any(|entry| entry.file_name().to_string_lossy().starts_with("libstd-")))
@@ -130,21 +92,6 @@ mod tests {
                     {\"reason\":\"compiler-artifact\",\"filenames\":[\"/t/caught_up.wasm\"]}\n{\"reason\":\"build-finished\"}";
         assert_eq!(component_of(said), Some("/t/caught_up.wasm".into()));
         assert_eq!(component_of("{\"reason\":\"build-finished\"}"), None);
-    }
-
-    #[test]
-    fn an_earlier_project_keeps_the_target_that_it_has_flags_for() {
-        let bare = "[target.wasm32-unknown-unknown]\nlinker = 'wasm-component-ld'\n";
-        let (wasi, flags) = ("[target.wasm32-wasip2]\n", "rustflags = ['--cfg=mine']\n");
-        for (config, expected) in [
-            (String::new(), false),
-            (include_str!("../../../templates/rust/cargo-config.toml").to_owned(), false),
-            (format!("{bare}{flags}{wasi}{flags}"), false),
-            (bare.to_owned(), true),
-            (format!("{bare}{flags}{wasi}"), true),
-        ] {
-            assert_eq!(is_set_up_for_bare_target(&config), expected, "{config}");
-        }
     }
 
     #[test]
