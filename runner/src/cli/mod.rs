@@ -41,7 +41,7 @@ const PROFILE_VARIABLE: &str = "RUNNER_PROFILE";
 /// and WebAssembly plugins decide whether a change may start, when a learner may vote, and who is notified.
 #[derive(Debug, Parser)]
 #[command(name = "runner", version, after_long_help = EXIT_STATUS, mut_subcommands = telemetry::add_metrics_file)]
-pub struct Cli {
+pub(crate) struct Cli {
     /// The subcommand.
     #[command(subcommand)]
     command: Command,
@@ -80,7 +80,6 @@ enum Command {
     /// nothing
     Plan(plan::Args),
     /// Save the cluster's database in a file, for `etcdutl snapshot restore`
-    #[command(alias = "backup")]
     Snapshot(snapshot::Args),
     /// Show the cluster's members, what is wrong and what to do, and this node's unfinished runs
     #[command(visible_alias = "members")]

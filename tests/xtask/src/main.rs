@@ -114,9 +114,6 @@ enum Command {
     Guests,
     /// Generate the bindings that are committed, from the contract in `wit/`.
     Bindings,
-    /// Prints nothing, as cargo needs no variables. Scripts for earlier releases call it.
-    #[command(hide = true)]
-    Env,
 }
 
 fn main() -> ExitCode {
@@ -154,6 +151,5 @@ fn run(command: Command) -> anyhow::Result<()> {
             guests::everything(&context)
         }
         Command::Bindings => bindings::write(&context),
-        Command::Env => Ok(()),
     }
 }

@@ -14,7 +14,6 @@ pub use terminal::{Terminal, TerminalOptions};
 
 mod bar;
 mod buffer;
-pub mod changes;
 mod detail;
 mod fanout;
 pub mod history;

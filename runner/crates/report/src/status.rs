@@ -6,10 +6,8 @@ use serde_json::{Value, json};
 use super::human;
 use super::printer::Style;
 use super::text::{pad, pad_left, wrap};
-use runner_core::cluster::{AlarmKind, MemberId, MemberView, View};
+use runner_core::cluster::{MemberId, MemberView, View};
 use runner_core::human::count_noun;
-use runner_core::pipeline::checks;
-use runner_core::terms::Severity;
 
 pub mod diagnosis;
 
@@ -30,15 +28,7 @@ const COLUMNS: [(&str, bool, u8); 9] = [
 /// How far a column is narrowed before whole columns are omitted.
 const NARROWEST: usize = 16;
 
-/// Returns the table as text, with what is wrong below it. The table is aligned and no wider than `width`: names and
-/// endpoints are cut first, then columns omitted. Ends without a line break.
-pub fn text(view: &View, style: Style, width: Option<usize>) -> String {
-    let mut lines = render_table(view, &[], style, width);
-    lines.push(String::new());
-    lines.extend(sentences(view, style, width.unwrap_or(usize::MAX)));
-    lines.join("\n")
-}
-
+/// Returns the table, aligned and no wider than `width`: names and endpoints are cut first, then columns omitted.
 /// `waiting` are the members that run, but serve no clients yet.
 fn render_table(view: &View, waiting: &[MemberId], style: Style, width: Option<usize>) -> Vec<String> {
     // etcd sorts members by id, which tells the operator nothing.
@@ -48,8 +38,8 @@ fn render_table(view: &View, waiting: &[MemberId], style: Style, width: Option<u
     table(&rows, &members, view.leader, style, width)
 }
 
-/// Returns the same as JSON. Fields may be added, but none is removed.
-pub fn json(view: &View) -> Value {
+/// Returns the members and the alarms as JSON.
+fn json(view: &View) -> Value {
     let members: Vec<Value> = view.members.iter().map(|m| member_json(view, m)).collect();
     let alarms: Vec<Value> = view.alarms.iter().map(|a| json!({"member": a.member, "kind": a.kind})).collect();
     let silent: Vec<Value> = view.silent.iter().map(|e| json!({"endpoint": e.endpoint, "error": e.message})).collect();
@@ -63,7 +53,6 @@ pub fn json(view: &View) -> Value {
         "faultTolerance": view.fault_tolerance(),
         "members": members,
         "alarms": alarms,
-        "findings": checks::of_members(view),
         "silentEndpoints": silent,
     })
 }
@@ -224,60 +213,12 @@ fn summarize(
     wrap(&format!("{text}, quorum {}: {verdict}", view.quorum()), width).iter().map(|line| dress(style, line)).collect()
 }
 
-/// What the table does not say: quorum, alarms, and why a member is not healthy.
-fn sentences(view: &View, style: Style, width: usize) -> Vec<String> {
-    // An observation has a leader only if a quorum has confirmed its member list.
-    let mut lines =
-        summarize(view, Some(view.leader.is_some()), 0, view.healthy_voters().checked_sub(view.quorum()), style, width);
-    for alarm in &view.alarms {
-        let member = view.get(alarm.member).map_or_else(|| alarm.member.to_string(), |m| style.clean(&m.member.label()));
-        let text = match alarm.kind {
-            AlarmKind::Nospace => {
-                format!("alarm NOSPACE on {member}: its database has reached the quota, writes are refused")
-            }
-            AlarmKind::Corrupt => format!("alarm CORRUPT on {member}: its data differs from the other members'"),
-            AlarmKind::Unknown => format!("alarm on {member} of a kind that this version of runner does not know"),
-        };
-        lines.extend(wrap(&text, width).iter().map(|l| style.red(l)));
-    }
-    for m in &view.members {
-        let name = style.clean(&m.member.label());
-        let said = match &m.status {
-            Err(error) => vec![error.to_string()],
-            Ok(status) => status.errors.clone(),
-        };
-        for said in said {
-            let said = style.clean(&said);
-            let text = if said.starts_with(&name) { said } else { format!("{name}: {said}") };
-            lines.extend(wrap(&text, width).iter().map(|l| style.yellow(l)));
-        }
-    }
-    for found in checks::of_members(view) {
-        let remedy = found.remedy.map_or_else(String::new, |remedy| format!("; {remedy}"));
-        let text = style.clean(&format!("{}{remedy}", found.message));
-        let dress: fn(Style, &str) -> String = match found.severity {
-            Severity::Info => |_, line| line.to_owned(),
-            Severity::Warning => Style::yellow,
-            Severity::Error => Style::red,
-        };
-        lines.extend(wrap(&text, width).iter().map(|line| dress(style, line)));
-    }
-    for error in &view.silent {
-        // The error of a member in the table is already above.
-        if !view.members.iter().any(|m| m.status.as_ref().is_err_and(|e| e.endpoint == error.endpoint)) {
-            let text = format!("a given endpoint cannot be used: {}", style.clean(&error.to_string()));
-            lines.extend(wrap(&text, width).iter().map(|l| style.yellow(l)));
-        }
-    }
-    lines
-}
-
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
 
     use super::*;
-    use runner_core::cluster::{Alarm, ClusterError, Member, MemberId, MemberStatus, Reason};
+    use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Member, MemberId, MemberStatus, Reason};
 
     const UNICODE: Style = Style { color: false, unicode: true };
 
@@ -331,6 +272,10 @@ mod tests {
         }
     }
 
+    fn text(view: &View, style: Style, width: Option<usize>) -> String {
+        render_table(view, &[], style, width).join("\n")
+    }
+
     #[test]
     fn a_table() {
         insta::assert_snapshot!(text(&view(), UNICODE, None), @r#"
@@ -339,12 +284,6 @@ mod tests {
         cp-2  8e9e05c521646942  voter     healthy      3.6.4    103.0 MiB  161 801    2  https://10.0.0.2:2379
         cp-3  8e9e05c521646943  voter     unreachable  -                -        -    -  https://10.0.0.3:2379
         -     8e9e05c521646944  learner   not started  -                -        -    -  -
-
-        3 voters, 2 healthy, quorum 2: the cluster loses its quorum if one more voter fails
-        alarm NOSPACE on cp-2: its database has reached the quota, writes are refused
-        cp-3: connection refused (at https://10.0.0.3:2379)
-        8e9e05c521646944 (not started): connection refused (at https://10.0.0.4:2379)
-        a given endpoint cannot be used: the certificate is for another name (at https://cp.example.org:2379)
         "#);
     }
 
@@ -356,13 +295,6 @@ mod tests {
         cp-2  8e9e05c521646942  voter     healthy      3.6.4    103.0 MiB  161 801    2  https://10.0.0.2:2…
         cp-3  8e9e05c521646943  voter     unreachable  -                -        -    -  https://10.0.0.3:2…
         -     8e9e05c521646944  learner   not started  -                -        -    -  -
-
-        3 voters, 2 healthy, quorum 2: the cluster loses its quorum if one more voter fails
-        alarm NOSPACE on cp-2: its database has reached the quota, writes are refused
-        cp-3: connection refused (at https://10.0.0.3:2379)
-        8e9e05c521646944 (not started): connection refused (at https://10.0.0.4:2379)
-        a given endpoint cannot be used: the certificate is for another name (at
-        https://cp.example.org:2379)
         "#);
         insta::assert_snapshot!(text(&view(), Style::PLAIN, Some(60)), @r#"
         NAME  ROLE      HEALTH       VERSION    DB SIZE  LAG
@@ -370,52 +302,7 @@ mod tests {
         cp-2  voter     healthy      3.6.4    103.0 MiB    2
         cp-3  voter     unreachable  -                -    -
         -     learner   not started  -                -    -
-
-        3 voters, 2 healthy, quorum 2: the cluster loses its quorum
-        if one more voter fails
-        alarm NOSPACE on cp-2: its database has reached the quota,
-        writes are refused
-        cp-3: connection refused (at https://10.0.0.3:2379)
-        8e9e05c521646944 (not started): connection refused (at
-        https://10.0.0.4:2379)
-        a given endpoint cannot be used: the certificate is for
-        another name (at https://cp.example.org:2379)
         "#);
-    }
-
-    #[test]
-    fn a_healthy_cluster_has_little_to_say() {
-        let mut view = view();
-        view.members.truncate(2);
-        view.members.push(member(3, "cp-3", false, Some(161_803)));
-        (view.alarms, view.silent) = (Vec::new(), Vec::new());
-        let text = text(&view, UNICODE, Some(120));
-        assert!(text.ends_with("3 voters, 3 healthy, quorum 2: the cluster survives the loss of 1 more"), "{text}");
-    }
-
-    #[test]
-    fn members_that_disagree_and_half_empty_databases_are_told() {
-        let mut view = view();
-        view.members.truncate(2);
-        view.members.push(member(3, "cp-3", false, Some(161_803)));
-        (view.alarms, view.silent) = (Vec::new(), Vec::new());
-        for (member, change) in view.members.iter_mut().zip([
-            (|status| (status.db_size, status.db_size_in_use) = (1 << 30, 1 << 28)) as fn(&mut MemberStatus),
-            |status| status.learner = true,
-            |status| status.cluster_id = 0xbeef,
-        ]) {
-            change(member.status.as_mut().unwrap());
-        }
-        let said = text(&view, UNICODE, None);
-        for part in [
-            "\ncp-1 uses 256.0 MiB of the 1.0 GiB that its database has; to free the rest, ",
-            "\ncp-2 reports that it is a learner, but the member list shows it as a voter; ",
-            "\ncp-3 says it is in cluster beef, but the member list is that of cluster cafe",
-        ] {
-            assert!(said.contains(part), "{said}");
-        }
-        let codes: Vec<_> = json(&view)["findings"].as_array().unwrap().iter().map(|f| f["code"].clone()).collect();
-        assert_eq!(codes, ["role-differs", "cluster-differs", "database-half-empty"]);
     }
 
     #[test]

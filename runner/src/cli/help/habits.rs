@@ -7,7 +7,8 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use super::program_name::replace_name;
 
 /// The words of a command line, and the tip. The first entry whose words are all there applies.
-const HABITS: [(&str, &str); 12] = [
+const HABITS: [(&str, &str); 13] = [
+    ("backup", "`runner snapshot FILE` saves the database"),
     ("member list", "`runner status` lists the members"),
     ("member add", "to add a member, run `runner join` on the new node"),
     ("member remove", "`runner remove MEMBER` removes a member"),
