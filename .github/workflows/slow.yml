@@ -18,9 +18,7 @@ jobs:
       matrix:
         command:
           - chaos --minutes 30
-          - soak --seeded 100 --megabytes 16
           - test -p runner-e2e --test engine slow_script -- --ignored
-          - test -p runner-e2e --test hosts large_copy -- --ignored
           - cosign
           - browser
     steps:

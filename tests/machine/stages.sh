@@ -95,7 +95,7 @@ stage_resume() {
 
 stage_rollback() {
     add_node 3 1
-    cut_power_at 3 'start-member.*cp-3 runs' "runner join $(join_flags 3 1) --seed always --stability 10m"
+    cut_power_at 3 'start-member.*cp-3 runs' "runner join $(join_flags 3 1) --stability 10m"
     wait_for "the learner" has_members 1 'cp-1 cp-2 cp-3(learner)'
     boot 3
     run 3 'runner rollback'

@@ -26,8 +26,8 @@ set -eu
 commit=${1:?the commit of the release}
 RUNNER_BIN=$(realpath "${2:?its binary}")
 shift 2
-[ $# -gt 0 ] || set -- joins plugins copies_and_replacements changes recoveries events other_tools keys \
-    cluster large_settings bundles signed_policy killed_copy paused_replacement
+[ $# -gt 0 ] || set -- joins plugins standbys_and_replacements changes recoveries events other_tools keys \
+    cluster large_settings bundles signed_policy paused_replacement
 cd "$(dirname "$0")/../.."
 RECORD_INTO=$PWD/tests/released/$commit
 # The fixtures contain the path of the temporary folder.

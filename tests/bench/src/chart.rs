@@ -43,6 +43,5 @@ fn choose_colour(way: Way) -> &'static str {
     match way {
         Way::Kubeadm => "#767676",
         Way::Default(_) => "#2f6bb3",
-        Way::Copy(_) => "#b3702f",
     }
 }

@@ -186,7 +186,6 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
         plugins: arguments.plugins.clone(),
         warm_cache: scratch.join("warm"),
     };
-    ensure!(binaries.iter().all(EtcdBinary::copies), "--etcd: joins are measured from etcd 3.6.4 on");
     let steady_sync = arguments.plugins.iter().find(|p| p.file_stem().is_some_and(|name| name == "steady-sync"));
     let steady_sync = steady_sync.context("--plugins: steady-sync.wasm is not among them")?;
     let hook = std::env::current_exe()?.with_file_name("exec-hook");
@@ -251,10 +250,10 @@ fn find_load(mebibytes: u64) -> (u32, usize) {
     (writes, rounds)
 }
 
-/// Returns the versions that were asked for, or else the newest of those whose members can begin with a copy.
+/// Returns the versions that were asked for, or else the newest of each line from 3.6 on.
 fn chosen(asked: &[String]) -> Result<Vec<EtcdBinary>> {
     if asked.is_empty() {
-        return Ok(runner_harness::every_minor().into_iter().filter(EtcdBinary::copies).collect());
+        return Ok(runner_harness::every_minor().into_iter().filter(|etcd| etcd.number() >= (3, 6, 0)).collect());
     }
     let all = etcd_versions();
     let find = |version: &String| {

@@ -18,7 +18,7 @@ fn a_short_run_reports_its_goals() {
 
     let table = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{table}\n{}", String::from_utf8_lossy(&output.stderr));
-    for way in ["runner", "runner --seed always", "runner --launcher static-pod", "runner --launcher systemd"] {
+    for way in ["runner", "runner --launcher static-pod", "runner --launcher systemd"] {
         assert!(table.contains(&format!("{way}: resident memory at most")), "{table}");
     }
 }

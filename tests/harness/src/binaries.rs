@@ -29,11 +29,6 @@ impl EtcdBinary {
         (parts.next().unwrap_or(0), parts.next().unwrap_or(0), parts.next().unwrap_or(0))
     }
 
-    /// Whether its members begin with a copy by default: from 3.6.4 on.
-    pub fn copies(&self) -> bool {
-        self.number() >= (3, 6, 4)
-    }
-
     /// The major and minor number as text: `3.6`.
     pub fn minor(&self) -> String {
         let (major, minor, _) = self.number();
@@ -104,16 +99,6 @@ pub fn of_minor(minor: &str) -> EtcdBinary {
     require_etcd(minor);
     let found = list_installed().into_iter().rev().find(|e| e.minor() == minor);
     found.unwrap_or_else(|| panic!("no etcd {minor} under {}: {SETUP}", target_dir().join("tools/etcd").display()))
-}
-
-/// The test program that is built from etcd's own packages of this minor version (`tests/etcd/v3.6/reference`). Panics
-/// if it is missing; the message names the command that builds it.
-pub fn reference(minor: &str) -> PathBuf {
-    require_etcd(minor);
-    let servers = fs::read_dir(target_dir().join("tools/etcd")).into_iter().flatten().flatten();
-    let of_minor = servers.filter(|entry| entry.file_name().to_string_lossy().starts_with(&format!("{minor}.")));
-    let found = of_minor.map(|entry| entry.path().join("reference")).find(|path| path.is_file());
-    found.unwrap_or_else(|| panic!("no reference for etcd {minor}: {SETUP}"))
 }
 
 /// The newest installed patch of every minor version, oldest first.

@@ -34,7 +34,7 @@ pub struct LoadReport {
 }
 
 impl Load {
-    /// The longest time for a write in the benchmark and the soak. Tests only look for a hang.
+    /// The longest time for a write in the benchmark. Tests only look for a hang.
     pub const MAX_WRITE_TIME: Duration = Duration::from_secs(5);
 
     /// Writes one key after the other through this client, 10 ms after each answer, until it is stopped. A failed write

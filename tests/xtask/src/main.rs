@@ -31,7 +31,6 @@ mod say;
 mod scratch;
 mod setup;
 mod site;
-mod soak;
 mod test;
 mod tiers;
 
@@ -78,12 +77,6 @@ enum Command {
     },
     /// Let libFuzzer make inputs of one kind, such as policies or journals, until one is misread; needs a C++ compiler.
     Fuzz(fuzz::Arguments),
-    /// Join members that begin with a copy, a thousand unless told otherwise, and hold each against all others.
-    Soak {
-        /// Passed on to `runner-soak`, for example `--seeded 100 --etcd 3.7.5 --megabytes 16`; `--help` lists them.
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        arguments: Vec<String>,
-    },
     /// Join real control-plane nodes (kubeadm, kubelet, containerd) in namespaces of this machine; as root.
     ///
     /// The first time builds Kubernetes and containerd with Go, which takes minutes for each version; they are kept.
@@ -137,7 +130,6 @@ fn run(command: Command) -> anyhow::Result<()> {
         Command::Builtins => builtins::write(&context),
         Command::Chaos { arguments } => chaos::run(&context, &arguments),
         Command::Fuzz(arguments) => fuzz::run(&context, &arguments),
-        Command::Soak { arguments } => soak::run(&context, &arguments),
         Command::Node { build: Some(minor), .. } => node::build_only(&context, &minor),
         Command::Node { build: None, arguments } => node::run(&context, &arguments),
         Command::Machine(arguments) => machine::run(&context, &arguments),

@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result, ensure};
 use crate::{context::Context, go_tests, linters, test::FULL_TIER_REASON};
 
 /// The reasons that `#[ignore = "…"]` may give, each with the beginning of the paths whose tests that command runs.
-const COMMANDS: [(&str, &str); 10] = [
+const COMMANDS: [(&str, &str); 8] = [
     (FULL_TIER_REASON, ""),
     ("cargo xtask node", "tests/e2e/tests/real_node/"),
     ("needs Chromium: cargo xtask browser", "tests/e2e/tests/engine/history/browser.rs"),
@@ -22,14 +22,6 @@ const COMMANDS: [(&str, &str); 10] = [
     ),
     ("tests/released/record.sh", "tests/e2e/tests/engine/released/record"),
     ("tests/released/record.sh", "tests/e2e/tests/hosts/static_pod_hosts/kubeadm/released.rs"),
-    (
-        "writes gigabytes: cargo xtask test -p runner-e2e --test engine slow_script -- --ignored",
-        "tests/e2e/tests/engine/slow_script.rs",
-    ),
-    (
-        "writes gigabytes: cargo xtask test -p runner-e2e --test hosts large_copy -- --ignored",
-        "tests/e2e/tests/hosts/installed/large_copy.rs",
-    ),
     ("the other test starts it as a process of its own", "tests/e2e/tests/hosts/network.rs"),
 ];
 

@@ -138,20 +138,8 @@ pub enum EventKind {
         /// The member's id.
         id: MemberId,
     },
-    /// The progress of the database copy that the member starts with.
-    CopyProgress(CopyProgress),
     /// How far the learner has caught up.
     SyncProgress(Progress),
-    /// The learner's data was compared with a voter's, and is the same.
-    DataCompared {
-        /// The voter's name.
-        with: String,
-        /// The revision of the key-value store up to which the data was compared.
-        revision: i64,
-        /// How long the comparison took.
-        #[serde(serialize_with = "millis", rename = "durationMs")]
-        duration: Duration,
-    },
     /// The undo of a step began.
     Undoing {
         /// The step.
@@ -208,23 +196,6 @@ pub struct Progress {
     /// Whether a snapshot is being received or applied.
     pub snapshot: bool,
     /// The estimated time left. `None` if it is unknown, or if the learner has caught up.
-    #[serde(serialize_with = "optional_millis", rename = "etaMs")]
-    pub eta: Option<Duration>,
-}
-
-/// The progress of a copy of another member's database.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct CopyProgress {
-    /// The name of the member that is copied.
-    pub from: String,
-    /// Bytes received so far.
-    pub bytes: u64,
-    /// Bytes to receive in total.
-    pub bytes_total: u64,
-    /// Average bytes per second since the copy began.
-    pub rate: f64,
-    /// The estimated time left, or `None` if it is unknown.
     #[serde(serialize_with = "optional_millis", rename = "etaMs")]
     pub eta: Option<Duration>,
 }

@@ -24,7 +24,6 @@ use runner_core::policy_keys::PolicyKeys;
 use runner_tls::{ClientTls, LoadedTls, TlsError};
 use user::User;
 
-pub use hash::DataHash;
 pub use lock::{EtcdLock, LEASE_TTL, PREFIX as LOCK_PREFIX};
 pub use read::KeyValue;
 pub use snapshot::{Piece, Snapshot};
@@ -34,7 +33,6 @@ pub mod claim;
 mod command_line;
 mod connect;
 mod error;
-mod hash;
 mod hearing;
 mod history;
 mod lease;
@@ -61,7 +59,7 @@ pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 pub const READ_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a change of the membership may take, the connection included. etcd itself gives up after 5 s plus twice the
 /// election timeout (7 s by default) and then says as little about the outcome as our deadline does, so we do not wait for it.
-pub const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The key that linearizable reads ask for. It need not exist; a read does not create it.
 const READ_KEY: &str = "/runner.dev/read";

@@ -1,11 +1,8 @@
 //! Requests to a member's peer port, which answers them without a quorum.
 
-use std::time::Duration;
-
 use serde::Deserialize;
 use tokio_rustls::rustls::ClientConfig;
 
-use super::DataHash;
 use runner_core::cluster::{ClusterError, Member, MemberId, MemberList, Reason, Result};
 use runner_tls::LoadedTls;
 
@@ -47,21 +44,6 @@ fn failed(error: &reqwest::Error, peer_url: &str) -> ClusterError {
         () => (Reason::ConnectionLost, "the peer port broke off the connection"),
     };
     ClusterError::new(reason, text, peer_url)
-}
-
-/// Sends `GET /members/hashkv` for the member's current data, as members ask each other before they start (`HashByRev`
-/// in server/etcdserver/corrupt.go).
-pub(super) async fn hash(http: &reqwest::Client, peer_url: &str, limit: Duration) -> Result<DataHash> {
-    let failed = |error: reqwest::Error| failed(&error, peer_url);
-    let other = |text: String| ClusterError::new(Reason::Other, text, peer_url);
-    let url = format!("{}/members/hashkv", peer_url.trim_end_matches('/'));
-    let answer = http.get(url).timeout(limit).body(r#"{"revision":0}"#).send().await.map_err(failed)?;
-    let (status, length) = (answer.status(), answer.content_length().unwrap_or(0));
-    if !status.is_success() || length > MAX_LIST as u64 {
-        return Err(other(format!("the peer port returns no hash of its data: it answers {status}")));
-    }
-    let body = answer.bytes().await.map_err(failed)?;
-    serde_json::from_slice(&body).map_err(|e| other(format!("the peer port's answer is not a hash: {e}")))
 }
 
 pub(super) async fn members(http: &reqwest::Client, peer_url: &str) -> Result<MemberList> {

@@ -34,7 +34,7 @@ impl EtcdCluster {
     ///
     /// # Errors
     ///
-    /// Fails like every call. A member whose own disk fails sends no error: see `StreamCheck` of `runner-seed`.
+    /// Fails like every call. A member whose own disk fails sends no error: see `StreamCheck` of `runner-database`.
     pub async fn snapshot(&self, endpoint: &str) -> Result<Snapshot> {
         let target = Target::parse(endpoint, self.tls.as_ref())?;
         let stream =

@@ -29,6 +29,7 @@ mod path;
 mod room;
 pub(super) mod seal;
 pub(super) mod tombstone;
+pub(crate) mod unfinished_copy;
 pub(super) mod wal_dir;
 
 /// The directories in which a member keeps its data.
@@ -59,12 +60,12 @@ pub const MEMBER: &str = "member";
 /// The place of the database in a data directory.
 pub(super) const DATABASE: &str = "member/snap/db";
 
-/// The folder in which a copy of another member's database is written. Once it has all that a member needs, it is
-/// renamed to [`MEMBER`]. etcd warns about a folder of this name and otherwise ignores it.
+/// The folder for data that is not, or no longer, the member's: a recovery's work, or an interrupted removal. etcd warns about a
+/// folder of this name and otherwise ignores it.
 pub const UNFINISHED: &str = "member.copy";
 
 /// The file with which a starting etcd tests its data directory (`IsDirWriteable`, client/pkg/fileutil/fileutil.go).
-pub const WRITE_TEST_FILE: &str = ".touch";
+const WRITE_TEST_FILE: &str = ".touch";
 
 /// Entries of a data directory that counts as empty in spite of them: the folder that mkfs leaves in the root of a
 /// disk, if etcd has a disk of its own, and what a copy that was given up has left.

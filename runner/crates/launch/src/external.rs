@@ -49,7 +49,6 @@ impl ExternalLauncher {
             metrics_url: config.metrics_url.as_deref(),
             tls: config.tls.as_ref(),
             cluster_token: None,
-            compares: true,
         };
         let mut flags = flags::flags(spec, &input);
         // The operator decides where the log goes.
@@ -190,10 +189,6 @@ impl Launcher for ExternalLauncher {
         None
     }
 
-    fn etcd_compares(&self) -> bool {
-        false
-    }
-
     fn data_dir_name(&self) -> String {
         self.data_dir_path().display().to_string()
     }
@@ -265,7 +260,6 @@ mod tests {
         let spec = MemberSpec {
             identity: Some(whose),
             started: false,
-            seeded: false,
             name: "n2".into(),
             peer_urls: vec!["http://10.0.0.2:2380".into()],
             client_urls: vec!["http://10.0.0.2:2379".into()],

@@ -28,8 +28,6 @@ pub(super) struct FlagInput<'a> {
     pub(super) metrics_url: Option<&'a str>,
     pub(super) tls: Option<&'a MemberTls>,
     pub(super) cluster_token: Option<&'a str>,
-    /// Whether etcd compares its data with every voter's at each start with data.
-    pub(super) compares: bool,
 }
 
 impl<'a> FlagInput<'a> {
@@ -43,7 +41,6 @@ impl<'a> FlagInput<'a> {
             metrics_url: config.metrics_url.as_deref(),
             tls: config.tls.as_ref(),
             cluster_token: config.cluster_token.as_deref(),
-            compares: true,
         }
     }
 }
@@ -144,15 +141,14 @@ pub(super) fn flags(spec: &MemberSpec, input: &FlagInput<'_>) -> Vec<Flag> {
     if let Some(url) = input.metrics_url {
         flags.push(("listen-metrics-urls", url.to_owned()));
     }
-    let compares = input.compares;
     match input.minor {
         // 3.4 logs in another format by default.
         Some(4) => {
             flags.push(("logger", "zap".to_owned()));
-            flags.push((CORRUPT_CHECK, compares.to_string()));
+            flags.push((CORRUPT_CHECK, "true".to_owned()));
         }
-        Some(5) => flags.push((CORRUPT_CHECK, compares.to_string())),
-        Some(_) => flags.push(("feature-gates", format!("InitialCorruptCheck={compares}"))),
+        Some(5) => flags.push((CORRUPT_CHECK, "true".to_owned())),
+        Some(_) => flags.push(("feature-gates", "InitialCorruptCheck=true".to_owned())),
         None => {}
     }
     flags.extend(outputs());
@@ -305,25 +301,17 @@ pub(super) fn last<'a>(arguments: &'a [String], flag: &'a str) -> Option<&'a str
     values(arguments, flag).next_back()
 }
 
-/// Whether etcd compares its data with every voter's at a start with data. `ours` is the value of runner's flag. The
-/// operator's flags come later and override it, in their order and in the spelling of any version.
-pub(super) fn compares(extra: &[String], ours: bool) -> bool {
-    let said = |(at, argument): (usize, &String)| {
-        let (name, value) = split(argument)?;
-        let gates = || value.map(str::to_owned).or_else(|| extra.get(at + 1).cloned());
-        match name {
-            CORRUPT_CHECK => Some(value.unwrap_or("true").to_owned()),
-            "feature-gates" => {
-                let gates = gates()?;
-                let all = gates.split(',').filter_map(|gate| gate.trim().strip_prefix("InitialCorruptCheck="));
-                all.map(str::to_owned).next_back()
-            }
-            _ => None,
+/// Whether this argument, in the spelling of any version, keeps etcd from comparing its data with every voter's at a start.
+pub(super) fn disables_corrupt_check(argument: &str) -> bool {
+    let value = match split(argument) {
+        Some((CORRUPT_CHECK, value)) => value,
+        Some(("feature-gates", Some(gates))) => {
+            gates.rsplit(',').find_map(|gate| gate.trim().strip_prefix("InitialCorruptCheck="))
         }
+        _ => None,
     };
     // The spellings that Go accepts for `true`.
-    let yes = |said: String| ["1", "t", "T", "true", "True", "TRUE"].contains(&said.as_str());
-    extra.iter().enumerate().filter_map(said).next_back().map_or(ours, yes)
+    value.is_some_and(|value| !["1", "t", "T", "true", "True", "TRUE"].contains(&value))
 }
 
 pub(super) fn values<'a>(arguments: &'a [String], flag: &'a str) -> impl DoubleEndedIterator<Item = &'a str> {
@@ -366,7 +354,6 @@ mod tests {
         MemberSpec {
             identity: None,
             started: false,
-            seeded: false,
             name: "n2".into(),
             peer_urls: vec!["https://10.0.0.2:2380".into()],
             client_urls: vec!["https://10.0.0.2:2379".into()],
@@ -389,7 +376,6 @@ mod tests {
             metrics_url: Some("http://127.0.0.1:2381"),
             tls: Some(&tls),
             cluster_token: Some("token"),
-            compares: true,
         };
         let extra: Vec<_> = extra.iter().map(|e| (*e).to_owned()).collect();
         Ok(arguments(flags(&spec(existing), &input), &extra)?.join("\n"))
@@ -458,29 +444,6 @@ mod tests {
     }
 
     #[test]
-    fn whether_etcd_compares_is_said_to_every_version() {
-        let config = MemberConfig::default();
-        let check = |minor| {
-            let flags = flags(&spec(true), &FlagInput { compares: false, ..FlagInput::of(&config, minor) });
-            flags.into_iter().find(|(name, _)| *name == "feature-gates" || name.ends_with("corrupt-check")).unwrap().1
-        };
-        assert_eq!([5, 6, 7].map(check), ["false", "InitialCorruptCheck=false", "InitialCorruptCheck=false"]);
-    }
-
-    #[test]
-    fn the_operators_gate_wins() {
-        let compares = |extra: &[&str], ours| compares(&extra.iter().map(|e| (*e).to_owned()).collect::<Vec<_>>(), ours);
-        assert!(compares(&[], true) && !compares(&["--feature-gates=A=true"], false));
-        assert!(compares(&["--feature-gates", "A=true,InitialCorruptCheck=true"], false));
-        assert!(!compares(&["--feature-gates=InitialCorruptCheck=false", "--feature-gates=A=true"], true));
-        assert!(compares(&["--experimental-initial-corrupt-check", "--quota-backend-bytes=1"], false));
-        assert!(!compares(
-            &["--feature-gates=InitialCorruptCheck=true", "--experimental-initial-corrupt-check=false"],
-            true
-        ));
-    }
-
-    #[test]
     fn only_a_new_cluster_gets_a_token() {
         assert!(line(6, false, &[]).unwrap().contains("--initial-cluster-state=new\n--initial-cluster-token=token"));
         assert!(!line(6, true, &[]).unwrap().contains("token"));
@@ -520,7 +483,10 @@ mod tests {
         let argument = "--experimental-initial-corrupt-check=false";
         assert!(line(5, true, &[argument]).unwrap().lines().any(|line| line == argument));
         assert_eq!(line(5, true, &[argument]).unwrap().matches("corrupt-check").count(), 1);
-        assert!(!compares(&[argument.to_owned()], true));
+        assert!([argument, "--feature-gates=A=true,InitialCorruptCheck=false"].into_iter().all(disables_corrupt_check));
+        assert!(
+            !["--experimental-initial-corrupt-check", "--feature-gates=A=false"].into_iter().any(disables_corrupt_check)
+        );
     }
 
     #[test]

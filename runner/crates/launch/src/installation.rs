@@ -211,8 +211,7 @@ impl OwnFile {
     pub(crate) fn belongs_to(&self, spec: &MemberSpec, has_data: bool) -> bool {
         match self.owner() {
             Some(owner) => Some(owner) == spec.identity,
-            // A first member does not begin with a copy.
-            None => has_data && spec.started && !spec.seeded,
+            None => has_data && spec.started,
         }
     }
 

@@ -14,7 +14,8 @@ pub use config::{
     UNIT_DIR,
 };
 pub use data_dir::seal::{describe_seal, is_sealed, lift_seal};
-pub use data_dir::{MEMBER, UNFINISHED, WRITE_TEST_FILE, ensure, free_space, resolved};
+pub use data_dir::unfinished_copy::discard_copy;
+pub use data_dir::{MEMBER, UNFINISHED, ensure, free_space, resolved};
 pub use external::{Announce, ExternalLauncher};
 pub use flags::{has_flag, has_gate};
 pub use ignored_settings::etcd_file_hint;

@@ -64,7 +64,7 @@ impl MemberConfig {
                          cluster may lose them"
                     ));
                 }
-                if !flags::compares(std::slice::from_ref(argument), true) {
+                if flags::disables_corrupt_check(argument) {
                     notes.push(format!(
                         "etcd's argument {argument}: this member does not compare its data with the others' when it starts"
                     ));
@@ -198,7 +198,6 @@ mod tests {
             initial_cluster: Vec::new(),
             existing: true,
             started: false,
-            seeded: false,
         };
         let shown = |problem: Problem| format!("{problem}; {}", problem.hints.join("; "));
         let notes = config.add_args(&member, &[argument.to_owned()], origin).map_err(shown)?;

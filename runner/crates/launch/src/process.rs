@@ -133,7 +133,7 @@ impl ProcessLauncher {
 
     fn command(&self, spec: &MemberSpec, version: &EtcdVersion) -> Result<Command, Problem> {
         let config = &self.config;
-        let input = FlagInput { compares: !spec.seeded, ..FlagInput::of(&config.member, version.minor) };
+        let input = FlagInput::of(&config.member, version.minor);
         let mut command = Command::new(&config.etcd);
         let extra = flags::spelled(&config.member.extra_args, version.minor);
         command.args(flags::arguments(flags::flags(spec, &input), &extra)?);
@@ -182,11 +182,6 @@ impl ProcessLauncher {
 #[async_trait]
 impl Launcher for ProcessLauncher {
     forward_member_settings!();
-
-    /// The flags are for a single start, so etcd compares only if the operator's flags ask for it.
-    fn etcd_compares(&self) -> bool {
-        flags::compares(&self.config.member.extra_args, false)
-    }
 
     async fn preflight(&self) -> Result<(), Problem> {
         self.program.version().await?;

@@ -90,10 +90,6 @@ impl Launcher for UnmanagedLauncher {
         None
     }
 
-    fn etcd_compares(&self) -> bool {
-        false
-    }
-
     async fn restart(&self, _spec: &MemberSpec) -> Result<bool, Problem> {
         Ok(false)
     }

@@ -13,18 +13,18 @@ use runner_core::history::HistoryEntry;
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Running};
 use runner_core::runner;
 use runner_core::serving::{AtRefusal, wait_until_serving};
+use runner_database::stored::Recoveries;
+use runner_database::{ContentsError, contents, stored};
 use runner_etcd::EtcdCluster;
 use runner_etcd::claim::Claim;
 use runner_launch::Installation;
 use runner_launch::recovery::{Programs, Staging, check_service, is_member_database, lift_hold, reinstate, suspend};
 use runner_launch::wal::read_header;
-use runner_seed::stored::Recoveries;
-use runner_seed::{Contents, ContentsError, stored};
 use tokio::sync::Mutex;
 
 use crate::node::{Age, GivenPrograms, Node, StoredData};
 use crate::{Request, Snapshot};
-use runner_seed::read_last_renewal;
+use runner_database::read_last_renewal;
 
 pub(crate) struct InstalledNode {
     installation: Installation,
@@ -56,14 +56,14 @@ impl InstalledNode {
 /// Reads a database or a snapshot.
 pub(crate) fn read_database(path: &Path) -> Result<StoredData, Problem> {
     read_file(path, |file| {
-        let index = Contents::read_index(file)?;
+        let index = contents::read_index(file)?;
         let log = path.ancestors().nth(2).filter(|_| is_member_database(path)).map(|member| member.join("wal"));
         Ok(StoredData {
             term: stored::read_term(file)?,
             cluster_id: log.and_then(|log| read_header(&log).ok()).map(|identity| identity.cluster_id),
-            removed: Vec::from_iter(Contents::read_removed(file)?),
+            removed: Vec::from_iter(contents::read_removed(file)?),
             position: Position { index: Some(index), ..stored::read_position(file).unwrap_or_default() },
-            members: Contents::read_members(file)?,
+            members: contents::read_members(file)?,
             alarms: stored::read_alarms(file)?,
             users: stored::read_users(file)?,
             age: read_age(file),

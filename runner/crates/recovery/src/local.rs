@@ -5,10 +5,10 @@ use std::sync::Arc;
 use runner_core::cluster::Member;
 use runner_core::diagnosis::{Holdings, Lineage, Position, RecoveryClient};
 use runner_core::pipeline::{DataDir, Identity, JoinPlan, MemberSpec};
+use runner_database::stored;
 use runner_etcd::EtcdCluster;
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
-use runner_seed::stored;
 
 use crate::Recovery;
 use crate::installed::{InstalledNode, read_database, read_file};
@@ -34,7 +34,7 @@ impl LocalMember {
     pub(crate) fn make_spec(&self, identity: Option<Identity>) -> MemberSpec {
         let JoinPlan { name, peer_urls, client_urls, .. } = self.plan.clone();
         let initial_cluster = peer_urls.iter().map(|url| (name.clone(), url.clone())).collect();
-        MemberSpec { identity, name, peer_urls, client_urls, initial_cluster, existing: true, started: true, seeded: false }
+        MemberSpec { identity, name, peer_urls, client_urls, initial_cluster, existing: true, started: true }
     }
 
     /// Whether this entry of a member list has this node's peer URLs.

@@ -10,8 +10,8 @@ use runner_core::cluster::{Alarm, Member, MemberId};
 use runner_core::diagnosis::{Fence, Position};
 use runner_core::history::HistoryEntry;
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec};
+use runner_database::stored::Recoveries;
 use runner_launch::recovery::Programs;
-use runner_seed::stored::Recoveries;
 
 use crate::{Request, Snapshot};
 

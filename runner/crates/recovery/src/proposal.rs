@@ -6,7 +6,7 @@ use runner_core::pipeline::Failure;
 use runner_core::refusal::Code;
 use runner_core::text::one_line;
 use runner_core::{Problem, clock};
-use runner_seed::stored::Recoveries;
+use runner_database::stored::Recoveries;
 
 use crate::advice::LOGIN_HINT;
 use crate::decision::Case;

@@ -10,9 +10,9 @@ use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::runner;
+use runner_database::stored;
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
-use runner_seed::stored;
 
 use crate::{LocalMember, Recovery};
 

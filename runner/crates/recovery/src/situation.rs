@@ -11,7 +11,7 @@ use runner_core::pipeline::{Failure, Identity};
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
-use runner_seed::stored::Recoveries;
+use runner_database::stored::Recoveries;
 use tokio::time::{Instant, sleep};
 
 use crate::advice::suggest_own_database;

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use runner_core::Problem;
 use runner_core::text::format_hex;
+use runner_database::is_whole;
 use runner_launch::recovery::is_member_database;
-use runner_seed::is_whole;
 use serde::{Deserialize, Serialize};
 
 /// The length of the SHA-256 with which a snapshot ends.

@@ -3,16 +3,11 @@
 use super::phrases;
 use super::printer::Style;
 use super::text::wrap_items;
-use runner_core::event::{CopyProgress, Progress};
+use runner_core::event::Progress;
 
 /// A bar and the figures of a sync.
 pub(super) fn sync_lines(progress: &Progress, room: usize, style: Style) -> Vec<String> {
     lines(phrases::fraction(progress), &phrases::figures(progress, style), room, style)
-}
-
-/// A bar and the figures of a copy.
-pub(super) fn copy_lines(copy: &CopyProgress, room: usize, style: Style) -> Vec<String> {
-    lines(phrases::copied(copy), &phrases::copy_figures(copy, style), room, style)
 }
 
 /// A bar and its figures: on one line if they fit, otherwise with the figures below the bar.

@@ -39,8 +39,7 @@ impl EventSink for Buffer {
 fn is_repeating(kind: &EventKind) -> bool {
     matches!(
         kind,
-        EventKind::CopyProgress(_)
-            | EventKind::SyncProgress(_)
+        EventKind::SyncProgress(_)
             | EventKind::Waiting { .. }
             | EventKind::PluginVerdict { .. }
             | EventKind::PluginLog { .. }

@@ -166,10 +166,7 @@ impl Drop for Background {
 /// Whether the next event of its kind outdates this one.
 fn passing(kind: &EventKind) -> bool {
     match kind {
-        EventKind::SyncProgress(_)
-        | EventKind::CopyProgress(_)
-        | EventKind::Waiting { .. }
-        | EventKind::PluginLog { .. } => true,
+        EventKind::SyncProgress(_) | EventKind::Waiting { .. } | EventKind::PluginLog { .. } => true,
         EventKind::PluginVerdict { verdict, would, .. } => {
             matches!(would.unwrap_or(*verdict), VerdictKind::Wait | VerdictKind::Approve)
         }

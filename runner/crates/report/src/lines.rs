@@ -167,14 +167,9 @@ impl Inner {
                 }
             }
             EventKind::MemberAdded { id } => self.line(at, &format!("member {id} added as a learner")),
-            EventKind::CopyProgress(copy) => {
-                self.progress(at, Step::Copy, phrases::copied(copy), &phrases::copy_figures(copy, style));
-            }
             EventKind::SyncProgress(progress) => {
                 self.progress(at, Step::Sync, phrases::fraction(progress), &phrases::figures(progress, style));
             }
-            // The step's own line tells this.
-            EventKind::DataCompared { .. } => {}
             EventKind::Undoing { step } => self.line(at, &format!("undo {step}: started")),
             EventKind::Undone { step, summary } => self.line(at, &format!("undo {step}: {}", style.clean(summary))),
             EventKind::UndoFailed { step, error, remedy } => {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::human;
 use super::printer::Style;
 use runner_core::cluster::oracle::{Answer, Forecast, Tolerance};
-use runner_core::event::{CopyProgress, Event, EventKind, Progress};
+use runner_core::event::{Event, EventKind, Progress};
 use runner_core::terms::{Severity, VerdictKind};
 
 /// How many lines of one plugin's log message are shown.
@@ -49,20 +49,6 @@ pub(super) fn figures(progress: &Progress, style: Style) -> Vec<String> {
     if progress.snapshot {
         figures.push("snapshot".to_owned());
     }
-    figures
-}
-
-/// How far a copy is, from 0 to 1.
-pub(super) fn copied(copy: &CopyProgress) -> f64 {
-    if copy.bytes_total == 0 { 0.0 } else { (copy.bytes as f64 / copy.bytes_total as f64).min(1.0) }
-}
-
-/// The figures of a copy, most important first.
-pub(super) fn copy_figures(copy: &CopyProgress, style: Style) -> Vec<String> {
-    let mut figures = vec![human::bytes_of(copy.bytes, copy.bytes_total)];
-    figures.extend(copy.eta.filter(|_| copy.bytes < copy.bytes_total).map(|eta| format!("ETA {}", human::left(eta))));
-    figures.push(human::rate(copy.rate));
-    figures.push(format!("from {}", style.clean(&copy.from)));
     figures
 }
 

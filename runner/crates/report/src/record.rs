@@ -14,7 +14,7 @@ use self::summary::{LagSample, Summary, add_lag_sample};
 use super::text::shape;
 use runner_core::cluster::MemberId;
 use runner_core::cluster::oracle::Forecast;
-use runner_core::event::{CopyProgress, Event, EventKind, EventSink, Progress, Usage};
+use runner_core::event::{Event, EventKind, EventSink, Progress, Usage};
 use runner_core::milestone::{Milestone, Milestones};
 use runner_core::summary::{Author, RunSummary};
 use runner_core::terms::{self, Severity, VerdictKind};
@@ -59,13 +59,9 @@ struct Record {
     findings: Vec<Finding>,
     forecasts: Vec<Told>,
     waits: Vec<Wait>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    copy: Option<CopyProgress>,
     sync: Option<Progress>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     lag_samples: Vec<LagSample>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    compared: Option<Compared>,
     plugins: BTreeMap<String, Plugin>,
     undo: Vec<Undo>,
 }
@@ -95,15 +91,6 @@ struct Finding {
     waived: Option<String>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     monitored: bool,
-}
-
-/// The comparison that found the member's data to be the same as a voter's.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Compared {
-    with: String,
-    revision: i64,
-    duration_ms: u64,
 }
 
 /// The oracle's forecast for a change.
@@ -261,13 +248,9 @@ impl Record {
                 self.forecasts.push(Told { at, forecast });
             }
             EventKind::MemberAdded { id } => self.member_id = Some(id),
-            EventKind::CopyProgress(progress) => self.copy = Some(progress),
             EventKind::SyncProgress(progress) => {
                 add_lag_sample(&mut self.lag_samples, LagSample { at, lag: progress.lag });
                 self.sync = Some(progress);
-            }
-            EventKind::DataCompared { with, revision, duration } => {
-                self.compared = Some(Compared { with, revision, duration_ms: millis(duration) });
             }
             EventKind::Undoing { step } => self.undo.push(Undo {
                 step,

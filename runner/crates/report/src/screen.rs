@@ -7,13 +7,13 @@ use std::time::Duration;
 use console::truncate_str;
 use jiff::Timestamp;
 
-use super::bar::{copy_lines, sync_lines};
+use super::bar::sync_lines;
 use super::detail::{Detail, Mark};
 use super::human;
 use super::phrases;
 use super::printer::{self, Style};
 use super::text::{pad, pad_left, sanitize_lines, shape, wrap, wrap_items};
-use runner_core::event::{CopyProgress, Event, EventKind, Progress};
+use runner_core::event::{Event, EventKind, Progress};
 use runner_core::terms::{LogLevel, Severity, Step, VerdictKind};
 
 /// The widths of a step's name and of its time, in columns.
@@ -58,7 +58,6 @@ struct Running {
 enum Doing {
     Working,
     Waiting { reason: String, left: Option<Duration>, since: Timestamp },
-    Copying(CopyProgress),
     Syncing(Progress),
 }
 
@@ -119,8 +118,8 @@ impl Screen {
                 let more = waived.chain(remedy.iter().map(|r| format!("remedy: {}", style.clean(r)))).collect();
                 return self.tell(Detail { more, ..Detail::new(mark, text) }, width);
             }
-            // The steps' own lines tell this.
-            EventKind::MemberAdded { .. } | EventKind::DataCompared { .. } => {}
+            // The step's own line tells this.
+            EventKind::MemberAdded { .. } => {}
             EventKind::Forecast(forecast) if forecast.accepted() => {}
             EventKind::Forecast(forecast) => {
                 let more = forecast.fix.iter().map(|fix| format!("remedy: {}", style.clean(fix))).collect();
@@ -132,15 +131,10 @@ impl Screen {
             EventKind::Waiting { reason, left, .. } => {
                 if let Some(running) = &mut self.running {
                     // A progress bar stays: the reason stands below it.
-                    if !matches!(running.doing, Doing::Copying(_) | Doing::Syncing(_)) {
+                    if !matches!(running.doing, Doing::Syncing(_)) {
                         running.doing = Doing::Waiting { reason: reason.clone(), left: *left, since: at };
                     }
                     running.waited = Some((reason.clone(), at));
-                }
-            }
-            EventKind::CopyProgress(copy) => {
-                if let Some(running) = &mut self.running {
-                    running.doing = Doing::Copying(copy.clone());
                 }
             }
             EventKind::SyncProgress(progress) => {
@@ -197,7 +191,6 @@ impl Screen {
                 let text = format!("{text} {}", left.unwrap_or_default().trim_start());
                 wrap(&text, room).iter().map(|line| style.yellow(&line.replace('\u{a0}', " "))).collect()
             }
-            Doing::Copying(copy) => [copy_lines(copy, room, style), self.waited(running, now, room)].concat(),
             Doing::Syncing(progress) => [sync_lines(progress, room, style), self.waited(running, now, room)].concat(),
         };
         let mut lines = Vec::new();

@@ -11,7 +11,7 @@ use runner_core::cluster::{Cluster as _, MemberId, quorum};
 use runner_core::pipeline::{Conclusion, DataDir, Operation, Replaced};
 
 use crate::world::{NODE, World, virtually};
-use runner_core::terms::{Outcome, Seed};
+use runner_core::terms::Outcome;
 
 /// Who or what interferes with the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -124,8 +124,6 @@ pub struct Rude {
     pub down: usize,
     /// Whether clients write.
     pub busy: bool,
-    /// Whether the newcomer begins with a copy of the database.
-    pub seeded: bool,
     /// Whether the newcomer takes the place of the last voter, and whether that one is down and leaves first.
     pub replaces: Option<Replaces>,
     /// Who interferes.
@@ -152,7 +150,7 @@ impl Rude {
             let member = world.simulation.baseline().members.into_iter().find(|member| member.name == last);
             Replaced { member: member.expect("a voter"), first: which == Replaces::Lost }
         });
-        world.seeded(if self.seeded { Seed::Always } else { Seed::Never })
+        world
     }
 
     /// The number of the voter that the actor may hurt: the last one that stays.
@@ -248,9 +246,6 @@ impl Rude {
             }
             self.look(world, last.as_ref(), &obeyed)?;
             self.heal(world);
-        }
-        if world.simulation.copy_left(NODE) {
-            return Err("a copy is left, with every secret of the cluster in it".to_owned());
         }
         if world.unfinished() {
             return Err(format!("obeyed six times, and the run is not at its end: {last:?}"));

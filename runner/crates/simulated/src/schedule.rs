@@ -1,10 +1,9 @@
 //! One random schedule: which faults hit a run and when. The run is taken to its end and judged.
 
-use crate::{Faults, Moment, Op, Simulation};
+use crate::{Faults, Moment, Simulation};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use runner_core::pipeline::Operation;
-use runner_core::terms::Seed;
 
 use crate::tally::Tally;
 use crate::world::{VERSIONS, World, virtually};
@@ -59,7 +58,6 @@ impl Schedule {
         // Every other newcomer that joins by snapshot serves clients late.
         let builder = builder.publish_stall(self.faults & 1 == 1);
         let world = World::new(builder.faults(faults.clone()).seed(self.faults));
-        let world = world.seeded(self.seed());
         virtually(async {
             match self.crash {
                 Some((k, before)) => {
@@ -80,18 +78,8 @@ impl Schedule {
         world.judge().map_err(|what| format!("{what}\n{faults:?}\n{}", world.story()))
     }
 
-    /// Every other newcomer that can begin with a copy does so; half of these only if the copy saves time.
-    fn seed(self) -> Seed {
-        match (self.faults & 2 == 2 && World::begins_with_copies(VERSIONS[self.version]), self.faults & 4 == 4) {
-            (false, _) => Seed::Never,
-            (true, false) => Seed::Always,
-            (true, true) => Seed::Auto,
-        }
-    }
-
     fn faults(self) -> Faults {
         let names: Vec<String> = (1..=self.voters).map(|n| format!("node-{n}")).collect();
-        let faults = Faults::random(self.faults, &names);
-        if self.seed() == Seed::Never { faults } else { faults.and_of(self.faults, Op::SEEDER) }
+        Faults::random(self.faults, &names)
     }
 }

@@ -19,7 +19,7 @@ use runner_core::pipeline::{
     check_for_worker, execute, start_from_data,
 };
 use runner_core::summary::{PolicySummary, UnusablePlugin};
-use runner_core::terms::{FailurePolicy, OnApprovalTimeout, Outcome, Seed, Severity, SilentLearner, StaleLearner};
+use runner_core::terms::{FailurePolicy, OnApprovalTimeout, Outcome, Severity, SilentLearner, StaleLearner};
 use runner_core::workflow::{RemovalCondition, plan_removal};
 
 /// The etcd versions that are simulated.
@@ -150,7 +150,6 @@ impl World {
             timeouts: Timeouts::default(),
             stale_learner: StaleLearner::Wait,
             silent_learner: SilentLearner::Restart,
-            seed: Seed::Never,
             on_approval_timeout: OnApprovalTimeout::Undo,
             purpose: Purpose::Voter,
             most_voters: None,
@@ -207,17 +206,6 @@ impl World {
     /// The plan of the run, to be changed before the run starts.
     pub fn plan_mut(&mut self) -> &mut JoinPlan {
         &mut self.plan
-    }
-
-    /// Whether a member of this version can begin with a copy.
-    pub fn begins_with_copies(version: &str) -> bool {
-        version.starts_with("3.6.") || version.starts_with("3.7.")
-    }
-
-    /// Sets when the member begins with a copy.
-    pub fn seeded(mut self, seed: Seed) -> Self {
-        self.plan.seed = seed;
-        self
     }
 
     /// The answers of the plugins.
@@ -302,12 +290,7 @@ impl World {
     /// `runner rollback --abandon`.
     pub fn abandon(&self) {
         let mut journal = Journal::in_memory(&self.journal).unwrap();
-        let discard_copy = |_: &_| {
-            let was_there = self.simulation.copy_left(NODE);
-            self.simulation.discard_copy(NODE);
-            Ok(was_there)
-        };
-        runner_core::close::abandon(&mut journal, NODE, discard_copy, &drop).unwrap();
+        runner_core::close::abandon(&mut journal, NODE, |_| Ok(false), &drop).unwrap();
     }
 
     /// Judges the cluster for a worker that wants to join.
@@ -320,7 +303,6 @@ impl World {
         Services {
             cluster: self.cluster(),
             launcher: self.simulation.launcher(NODE),
-            seeder: Some(self.simulation.seeder(NODE)),
             backups: self.backups.clone(),
             lock,
             policy: self.verdicts.clone(),
@@ -447,9 +429,6 @@ impl World {
     pub fn judge(&self) -> Result<bool, String> {
         let (now, before) = (self.simulation.members(), self.simulation.baseline());
         self.others_are_whole()?;
-        if self.simulation.copy_left(NODE) {
-            return Err("a copy is left, with every secret of the cluster in it".to_owned());
-        }
         let rivals: Vec<MemberId> = now
             .members
             .iter()
@@ -459,12 +438,7 @@ impl World {
         let ours: Vec<_> = now.members.iter().filter(|m| before.get(m.id).is_none() && !rivals.contains(&m.id)).collect();
         match ours.as_slice() {
             [] => {}
-            [member] if member.voter() => {
-                return self
-                    .simulation
-                    .miscopied(NODE)
-                    .map_or(Ok(true), |what| Err(format!("promoted with a wrong copy: {what:?}")));
-            }
+            [member] if member.voter() => return Ok(true),
             others => return Err(format!("left between: {others:?}")),
         }
         if self.taken_away() || !self.simulation.rejoined().is_empty() {

@@ -2,7 +2,7 @@
 
 use runner_config::kubeadm::NodeKind;
 use runner_core::pipeline::Failure;
-use runner_core::terms::{LauncherKind, Seed};
+use runner_core::terms::LauncherKind;
 use runner_kubernetes::Api;
 use runner_launch::{ClusterQuota, UnmanagedLauncher};
 use runner_node::defaults::Defaults;
@@ -24,7 +24,6 @@ use super::launcher::LauncherArgs;
 use super::limit::LimitArgs;
 use super::member::MemberArgs;
 use super::plugin::PluginArgs;
-use super::seed::SeedArgs;
 use super::state::StateArgs;
 use crate::cli::invocation::context::Context;
 
@@ -45,8 +44,6 @@ pub(crate) struct JoinArgs {
     limits: LimitArgs,
     #[command(flatten)]
     pub(crate) launcher: LauncherArgs,
-    #[command(flatten)]
-    seed: SeedArgs,
     /// Once the member is a verified voter, label and taint this node as a control-plane node, as kubeadm does
     #[arg(long, help_heading = "Kubernetes")]
     mark_control_plane: bool,
@@ -92,8 +89,6 @@ impl JoinArgs {
         let (mut launcher, mut notes) =
             self.launcher.resolve(kind, defaults, &member, pki.as_ref(), state.log_file(), true)?;
         seal::check_may_lift(&launcher, defaults).await?;
-        self.seed.check(limits.seed, &launcher)?;
-        notes.extend(self.seed.warn_if_unused(limits.seed, &launcher));
         self.cluster.trust.check_ca(pki.as_ref())?;
         let mut found = self.cluster.found(kubernetes.as_ref()).await;
         // Kubernetes may know only the pod of the member that this node's has replaced.
@@ -126,7 +121,6 @@ impl JoinArgs {
         }
         let mut run_config = RunConfig {
             notes,
-            copy_rate: self.seed.copy_rate(),
             certificates: issuer.and_then(|issuer| issuer.temporary),
             ..run_config(defaults, trust, launcher, chosen, kubernetes)
         };
@@ -182,8 +176,7 @@ impl JoinArgs {
         // This machine's address is not the other node's.
         defaults.node.advertise_address.take_if(|address| address.is_unspecified());
         let planned = self.member.resolve(&defaults, self.cluster.trust.plain())?.planned;
-        let mut prepared = self.prepare_without_launcher(planned, &defaults).await?;
-        prepared.plan.seed = Seed::Never;
+        let prepared = self.prepare_without_launcher(planned, &defaults).await?;
         context.printer.say(&format!(
             "not checked: the disk, ports, certificates, etcd version and policy file of {}",
             prepared.plan.name
@@ -205,7 +198,7 @@ impl JoinArgs {
     }
 
     fn read_policy(&self, defaults: &Defaults, is_external: bool) -> Result<NodePolicy, Failure> {
-        let spec = self.limits.to_spec(self.seed.seed);
+        let spec = self.limits.to_spec();
         PolicyRequest { spec, is_external, ..self.plugins.to_request(defaults)? }.read(defaults)
     }
 }

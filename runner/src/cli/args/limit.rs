@@ -2,7 +2,7 @@
 
 use runner_config::policy;
 use runner_config::policy::{HumanDuration, Spelled};
-use runner_core::pipeline::{Seed, SilentLearner, StaleLearner};
+use runner_core::pipeline::{SilentLearner, StaleLearner};
 
 use super::word::word;
 
@@ -44,8 +44,8 @@ pub(crate) struct LimitArgs {
 }
 
 impl LimitArgs {
-    /// Returns the flags in a policy's terms. `seed` is the value of `--seed`.
-    pub(crate) fn to_spec(&self, seed: Option<Seed>) -> policy::Spec {
+    /// Returns the flags in a policy's terms.
+    pub(crate) fn to_spec(&self) -> policy::Spec {
         policy::Spec {
             gate: policy::Gate { max_lag: self.max_lag, stability: self.stability, interval: None },
             timeouts: policy::Timeouts {
@@ -58,7 +58,6 @@ impl LimitArgs {
             },
             stale_learner: self.stale_learner.map(Spelled),
             silent_learner: self.silent_learner.map(Spelled),
-            seed: seed.map(Spelled),
             ..policy::Spec::default()
         }
     }

@@ -186,7 +186,6 @@ impl MemberSettings {
             initial_cluster: Vec::new(),
             existing,
             started: false,
-            seeded: false,
         };
         let mut add = |args, origin| config.add_args(&member, args, origin).map_err(Failure::bad_input);
         let ignored = [add(&self.shared_args, ArgOrigin::Cluster)?, add(&self.own_args, ArgOrigin::Node)?].concat();

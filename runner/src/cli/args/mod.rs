@@ -14,7 +14,6 @@ pub(crate) mod plugin;
 pub(crate) mod policy;
 pub(crate) mod purpose;
 pub(crate) mod scenario;
-pub(crate) mod seed;
 pub(crate) mod state;
 pub(crate) mod store;
 pub(crate) mod word;

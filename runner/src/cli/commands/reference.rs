@@ -93,7 +93,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         clap_mangen::generate_to(built_in(), folder.path()).expect("they can be written");
         let join = fs::read_to_string(folder.path().join("runner-join.1")).expect("the page of `runner join`");
-        assert!(join.contains("copy") && join.contains(r"\-\-plugins"), "{join}");
+        assert!(join.contains("learner") && join.contains(r"\-\-plugins"), "{join}");
         assert!(folder.path().join("runner-plugin-test.1").exists());
         for shell in <Shell as clap::ValueEnum>::value_variants() {
             let mut script = Vec::new();

@@ -9,7 +9,6 @@ use runner_core::pipeline::{Failure, Outcome};
 use runner_core::runner;
 use runner_node::paths::absolute;
 use runner_report::human;
-use runner_seed as seed;
 
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
@@ -82,7 +81,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let saved = tokio::select! {
         biased;
         () = signals::stop_requested() => return Err(Failure::interrupted()),
-        saved = seed::save(&cluster, &source, &file, &tell) => saved,
+        saved = runner_database::save(&cluster, &source, &file, &tell) => saved,
     };
     let bytes = saved.map_err(|problem| problem.into_failure(Outcome::RolledBack))?;
     let (name, path) = (source.name, file.display());

@@ -10,7 +10,7 @@ const RARE_FLAGS: &str = "metrics-file store \
     kubernetes node-name mark-control-plane ignore-api-endpoint lenient-config kubeadm-defaults \
     peer-port client-port peer-url client-url metrics-url supervise plugin-failure \
     max-lag stability lock-timeout stale-learner silent-learner learner-timeout start-timeout stall-timeout approval-timeout \
-    etcd-version manifests-dir kubelet-config unit-name unit-dir copy-rate from-data \
+    etcd-version manifests-dir kubelet-config unit-name unit-dir from-data \
     discovery-file discovery-token discovery-token-unsafe-skip-ca-verification tls-bootstrap-token cri-socket apiserver-bind-port \
     ignore-static-pod ignore-node-not-ready node-timeout for-other-node \
     after-removal only-here give-up-recovery bump-revision ignore-member";

@@ -88,7 +88,6 @@ fn texts(d: &Defaults) -> Vec<(&'static str, String)> {
         ("lock-timeout", time(d.timeouts.lock)),
         ("stale-learner", d.stale_learner.to_string()),
         ("silent-learner", d.silent_learner.to_string()),
-        ("seed", d.seed.to_string()),
         ("learner-timeout", time(d.timeouts.learner_slot)),
         ("start-timeout", format!("{}, or {} with --launcher external", time(d.timeouts.start), time(d.start_elsewhere))),
         ("stall-timeout", time(d.timeouts.stall)),

@@ -25,12 +25,6 @@ pub(crate) struct Details {
     sync: Option<String>,
 }
 
-impl Details {
-    pub(super) fn has_copied(&self) -> bool {
-        self.steps.contains_key("copy")
-    }
-}
-
 /// Runs a command that must succeed. Returns its output, and the most memory that it had in MiB.
 pub(crate) async fn run_to_end(mut command: Command) -> Result<(String, f64)> {
     let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;

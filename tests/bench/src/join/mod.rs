@@ -43,7 +43,6 @@ pub(crate) struct Case {
 pub(crate) enum Way {
     Kubeadm,
     Default(Launcher),
-    Copy(Launcher),
 }
 
 /// One join. Times are in milliseconds.
@@ -52,7 +51,7 @@ pub(crate) enum Way {
 pub(crate) struct Join {
     pub(crate) time: f64,
     pub(crate) writes: Writes,
-    /// How often the database was sent, by a leader or as a copy, also in vain.
+    /// How often a leader has sent the database, also in vain.
     pub(crate) transfers: f64,
     /// `None` in kubeadm's order.
     pub(crate) details: Option<command::Details>,
@@ -79,7 +78,6 @@ impl fmt::Display for Way {
         let (name, launcher) = match self {
             Self::Kubeadm => ("kubeadm's order", &Launcher::Process),
             Self::Default(launcher) => ("runner", launcher),
-            Self::Copy(launcher) => ("runner --seed always", launcher),
         };
         if *launcher == Launcher::Process { f.write_str(name) } else { write!(f, "{name} --launcher {launcher}") }
     }
@@ -96,7 +94,7 @@ pub(crate) async fn measure(
 ) -> Result<Rounds> {
     let name = format!("etcd {}, {} MiB", binary.version, case.mebibytes);
     let mut site = Site::new(binary, case, placement).await?;
-    let of_runner = launchers.iter().flat_map(|launcher| [Way::Default(*launcher), Way::Copy(*launcher)]);
+    let of_runner = launchers.iter().copied().map(Way::Default);
     let mut ways: Vec<_> = [Way::Kubeadm].into_iter().chain(of_runner).map(|way| Turns { way, joins: Vec::new() }).collect();
     for number in 1..=count {
         eprintln!("bench: {name}, round {number} of {count}");
@@ -108,18 +106,16 @@ pub(crate) async fn measure(
 }
 
 async fn take_turn(runner: &Path, site: &mut Site<'_>, way: Way) -> Result<Join> {
-    if let Way::Default(launcher) | Way::Copy(launcher) = way {
+    if let Way::Default(launcher) = way {
         site.prepare(launcher);
     }
     let sent_before = site.count_sent_snapshots().await?;
     let (details, time, writes) = time_under_load(site, async |site| match way {
         Way::Kubeadm => kubeadm::join(site).await.map(|()| None),
         Way::Default(_) => command::run(runner, site, &["join"]).await.map(Some),
-        Way::Copy(_) => command::run(runner, site, &["join", "--seed=always"]).await.map(Some),
     })
     .await?;
-    let has_copied = details.as_ref().is_some_and(command::Details::has_copied);
-    let transfers = site.count_sent_snapshots().await? - sent_before + f64::from(has_copied);
+    let transfers = site.count_sent_snapshots().await? - sent_before;
     site.clear().await?;
     Ok(Join { time, writes, transfers, details })
 }

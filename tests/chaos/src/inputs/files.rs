@@ -9,10 +9,10 @@ use runner_config::kubeadm::{Documents, NodeKind};
 use runner_config::policy::PolicyFile;
 use runner_config::profile::ProfileFile;
 use runner_core::pipeline::{Journal, Launcher};
+use runner_database::contents;
 use runner_harness::repository;
 use runner_host::ComponentNames;
 use runner_launch::{MemberConfig, ProcessConfig, ProcessLauncher};
-use runner_seed::Contents;
 use runner_supply::{Loaded, PublicKey, Store};
 use runner_tls::ClientTls;
 
@@ -65,7 +65,7 @@ pub(super) fn kinds(seeds: &Seeds) -> Vec<Kind> {
         kind("etcd's write-ahead log", vec![seeds.wal.clone()], wal),
         kind("database", vec![seeds.database.clone()], |p| {
             let file = fs::File::open(p).map_err(|e| e.to_string())?;
-            Contents::read(&file).map(drop).map_err(|e| e.to_string())
+            contents::read_members(&file).map(drop).map_err(|e| e.to_string())
         }),
         journal(seeds),
     ]

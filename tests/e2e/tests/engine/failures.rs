@@ -29,7 +29,7 @@ async fn run_suggested(arguments: &Value) -> Finished {
 async fn a_refusal_has_its_code_and_commands_that_run_without_a_shell() {
     let mut stage = Stage::set(1, &newest(), Tls::Off).await;
     stage.node.state_dir = stage.cluster.scratch.join("it's a $(state) directory");
-    stage.joined_with(&["--seed=never"]).await.expect_code(0);
+    stage.joined_with(&[]).await.expect_code(0);
     running::end(&stage.node.data_dir, Signal::TERM).await.unwrap();
 
     let refused = run(stage.node.command("recover"), &["--yes"]).await.expect_refusal(Code::MajorityLeft);

@@ -41,7 +41,6 @@ fn first(scratch: &Scratch, name: &str, etcd: &EtcdBinary) -> Planned {
     let spec = MemberSpec {
         identity: None,
         started: false,
-        seeded: false,
         name: name.to_owned(),
         peer_urls: vec![peer_url.clone()],
         client_urls: vec![client_url],

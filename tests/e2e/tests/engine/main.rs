@@ -29,7 +29,6 @@ mod renewal;
 mod repeated;
 mod replace;
 mod same_data;
-mod seed;
 mod settings;
 mod silent_learner;
 mod slow_script;

@@ -94,7 +94,7 @@ async fn only_the_replacement_of_the_voter_that_differs_is_accepted_and_gets_the
     stage.cluster.make_leader(2).await;
     let replace = async |name: &str| {
         let mut command = stage.node.joining("replace", &stage.cluster.endpoints());
-        command.args([name, "--yes", "--seed=never", "--output=json"]);
+        command.args([name, "--yes", "--output=json"]);
         Spawned::start(command).finish(SOON).await
     };
 

@@ -21,7 +21,7 @@ async fn stage() -> Stage {
 /// Joins once in the usual order, with these further arguments. A member that begins with a copy is never silent.
 async fn join(stage: &Stage, arguments: &[&str]) -> Finished {
     let mut command = stage.node.join(&stage.cluster.endpoints());
-    command.args(["--seed", "never"]).args(arguments);
+    command.args(arguments);
     let joined = Spawned::start(command).finish(SOON).await.expect_code(0);
     stage.assert_joined().await;
     joined

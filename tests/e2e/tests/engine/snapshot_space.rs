@@ -31,10 +31,10 @@ async fn a_new_alarm_ends_the_copy_and_an_old_one_does_not() {
         begun.notified().await;
         cluster.raise_nospace(0).await;
     };
-    let (saved, ()) = tokio::join!(runner_seed::save(&client, &source, &file, &slow_down), raise_alarm);
+    let (saved, ()) = tokio::join!(runner_database::save(&client, &source, &file, &slow_down), raise_alarm);
     let problem = saved.expect_err("the copy goes on after the alarm");
     assert!(problem.message.contains("NOSPACE") && problem.message.contains("GiB"), "{problem}");
     assert!(!file.exists());
 
-    runner_seed::save(&client, &source, &file, &|_, _| {}).await.expect("a full database can be saved");
+    runner_database::save(&client, &source, &file, &|_, _| {}).await.expect("a full database can be saved");
 }

@@ -5,7 +5,6 @@ use runner_harness::{
     ClusterOptions, EtcdBinary, Finished, Node, SOON, Spawned, Stage, Tls, at_once, etcd_versions, eventually, log_tail,
     newest, of_minor,
 };
-use rustix::process::Signal;
 
 use super::printed_commands::paste;
 use super::removal::names;
@@ -152,26 +151,6 @@ async fn a_join_that_waits_for_a_dead_learner_lets_its_removal_pass() {
     join.event("waiting", "add-learner", SOON).await;
     run(&stage, "remove", &[&id, "--yes"]).await.expect_code(0);
     join.finish(SOON).await.expect_code(0);
-}
-
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
-async fn a_replacement_notices_that_the_member_left_during_its_copy() {
-    let stage = Stage::set(1, &newest(), Tls::On).await;
-    let old = stage.another("old");
-    Spawned::start(old.join(&stage.cluster.endpoints())).finish(SOON).await.expect_code(0);
-    stage.cluster.fill(2).await;
-    // An add succeeds once the voters have been connected for long enough for a removal, too.
-    let (_learner, id) = stage.cluster.add_by_hand("probe").await;
-    run(&stage, "remove", &[&id, "--yes"]).await.expect_code(0);
-
-    let mut slow = replace(&stage, &stage.node, &["old", "--seed=always", "--copy-rate=1Mi", "-o", "json"]);
-    slow.event("step-started", "copy", SOON).await;
-    slow.signal(Signal::STOP);
-    run(&stage, "remove", &["old", "--yes"]).await.expect_code(0);
-    slow.signal(Signal::CONT);
-    assert!(slow.finish(SOON).await.expect_code(10).stdout.contains("replaced-member-gone"));
-    assert_eq!(names(&stage.cluster, 0).await, ["m1"]);
 }
 
 #[tokio::test]

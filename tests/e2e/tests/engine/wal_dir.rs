@@ -29,7 +29,6 @@ async fn a_member_with_its_log_elsewhere_joins_and_is_started_again() {
         let joined = Spawned::start(command).finish(SOON).await.expect_code(0);
         stage.assert_joined().await;
         assert!(segments(&wal) > 0 && !stage.node.data_dir.join("member/wal").exists(), "{}", joined.stderr);
-        assert_eq!(joined.events_of("step-started").iter().filter(|event| event["step"] == "copy").count(), 0);
         // It is known to be there already, by its log.
         let mut again = stage.command();
         again.arg(&argument);

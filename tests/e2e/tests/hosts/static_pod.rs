@@ -8,7 +8,7 @@ use std::time::Duration;
 use runner_harness::running::running_on;
 use runner_harness::{
     EtcdBinary, Finished, Kubelet, KubeletOptions, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Stage, Tls,
-    at_once, eventually, in_a_network_of_its_own, minors_of_tier, newest, of_minor, processes_of, versions_of_tier,
+    at_once, eventually, in_a_network_of_its_own, minors_of_tier, newest, processes_of, versions_of_tier,
 };
 use rustix::process::Signal;
 
@@ -93,33 +93,6 @@ async fn an_undo_waits_for_a_kubelet_that_starts_the_member_once_more() {
     // Nothing appears later either.
     tokio::time::sleep(Duration::from_secs(3)).await;
     pods.assert_baseline(&stage).await;
-}
-
-/// Asserts that the kubelet's etcd begins with the copy that runner has made, and that nothing of the copy is left if
-/// the join is then interrupted.
-async fn begins_with_a_copy(minor: &str) {
-    let (stage, pods) = stage(&of_minor(minor)).await;
-    let join = |more: &[&str]| {
-        let mut command = pods.launching(stage.command());
-        command.args(["--seed", "always"]).args(more);
-        Spawned::start(command)
-    };
-    let mut interrupted = join(&["--stability", "1m"]);
-    interrupted.event("step-finished", "start-member", SOON).await;
-    interrupted.signal(Signal::INT);
-    interrupted.finish(SOON).await.expect_code(130);
-    pods.assert_baseline(&stage).await;
-    let joined = join(&[]).finish(SOON).await.expect_code(0);
-    assert!(!joined.stdout.contains("copy-overtaken"), "{}", joined.stdout);
-    // etcd compares the data too, but skips voters without a word.
-    assert!(joined.stdout.contains("\"data-compared\""), "{}", joined.stdout);
-    stage.assert_joined().await;
-    assert_eq!(pods.kubelet.complaints(), Vec::<String>::new());
-}
-
-#[test]
-fn a_pod_begins_with_a_copy() {
-    at_once(["3.6", "3.7"], begins_with_a_copy);
 }
 
 async fn grow_to_three(etcd: &EtcdBinary) {

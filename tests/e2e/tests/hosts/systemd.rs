@@ -7,7 +7,7 @@ use runner_core::cluster::MemberId;
 use runner_core::pipeline::{Identity, Launcher as _, MemberSpec};
 use runner_harness::{
     EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Stage, Systemd, Tls, assert_serves, at_once, eventually,
-    minors_of_tier, newest, of_minor,
+    minors_of_tier, newest,
 };
 use runner_launch::{SystemdConfig, SystemdLauncher};
 use rustix::process::Signal;
@@ -32,28 +32,6 @@ async fn assert_baseline(stage: &Stage, systemd: &Systemd) {
     stage.assert_baseline().await;
     assert_eq!(systemd.files(), Vec::<String>::new());
     assert_eq!(systemd.enabled(), Vec::<String>::new());
-}
-
-/// The unit's etcd begins with the copy that runner has made. If the join is then interrupted, nothing of the copy is
-/// left.
-#[tokio::test]
-async fn a_unit_begins_with_a_copy() {
-    let (stage, systemd) = stage(&of_minor("3.7")).await;
-    let join = |more: &[&str]| {
-        let mut command = launching(&systemd, stage.command());
-        command.args(["--seed", "always"]).args(more);
-        Spawned::start(command)
-    };
-    let mut interrupted = join(&["--stability", "1m"]);
-    interrupted.event("step-finished", "start-member", SOON).await;
-    interrupted.signal(Signal::INT);
-    interrupted.finish(SOON).await.expect_code(130);
-    assert_baseline(&stage, &systemd).await;
-    let joined = join(&[]).finish(SOON).await.expect_code(0);
-    assert!(!joined.stdout.contains("copy-overtaken"), "{}", joined.stdout);
-    // etcd compares the data too, but skips voters without a word.
-    assert!(joined.stdout.contains("\"data-compared\""), "{}", joined.stdout);
-    stage.assert_joined().await;
 }
 
 async fn grow_to_three(etcd: &EtcdBinary) {
@@ -136,7 +114,6 @@ async fn a_restart_keeps_the_unit_enabled() {
         let spec = MemberSpec {
             identity: Some(Identity { cluster_id: 7, member_id: MemberId(1) }),
             started: true,
-            seeded: false,
             name: "n1".into(),
             peer_urls: Vec::new(),
             client_urls: Vec::new(),

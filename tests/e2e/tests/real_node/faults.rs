@@ -23,16 +23,16 @@ fn joining_with(plane: &ControlPlane, more: &[&str]) -> Spawned {
 #[ignore = "cargo xtask node"]
 async fn killed_at_every_step_and_gone_on_with() {
     let plane = begun(NEWEST, 2).await;
-    for step in ["discover", "check", "copy", "lock", "add-learner", "start-member", "sync", "promote", "verify"] {
-        let mut run = joining_with(&plane, &["--seed=always"]);
+    for step in ["discover", "check", "lock", "add-learner", "start-member", "sync", "promote", "verify"] {
+        let mut run = joining_with(&plane, &[]);
         run.event("step-started", step, SOON).await;
         let said = run.kill();
         let begun = said.events_of("run-started").pop().expect("it has begun");
-        // `discover` and `check` are steps of the check that comes first, and `copy` is one of the join itself. After
+        // `discover` and `check` are steps of the check that comes first, and `lock` is one of the join itself. After
         // that there is a run to resume.
         let wanted = match step {
             "discover" | "check" => "check",
-            "copy" => "join",
+            "lock" => "join",
             _ => "resume",
         };
         assert_eq!(begun["operation"], wanted, "{step}: {}", said.stdout);
@@ -48,13 +48,13 @@ async fn killed_at_every_step_and_gone_on_with() {
 #[ignore = "cargo xtask node"]
 async fn a_silent_member_is_restarted() {
     let plane = begun(NEWEST, 2).await;
-    let mut undone = joining_with(&plane, &["--seed=never", "--stability=10m"]);
+    let mut undone = joining_with(&plane, &["--stability=10m"]);
     undone.event("step-started", "sync", SOON).await;
     undone.kill();
     plane.nodes[1].runner(&["rollback"]).await.expect_code(0);
     // Four of six members were silent, so the chance that none of eight is silent is about 1 in 7,000.
     for _ in 0..8 {
-        let mut run = joining_with(&plane, &["--seed=never"]);
+        let mut run = joining_with(&plane, &[]);
         run.event("step-started", "start-member", SOON).await;
         let (run, ()) = tokio::join!(run.finish(SOON), other_tries_to_join(&plane));
         let run = run.expect_code(0);

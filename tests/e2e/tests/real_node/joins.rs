@@ -1,12 +1,9 @@
 //! Tests of joins on real nodes that succeed, beside joins by kubeadm itself.
 
-use runner_harness::{Finished, SOON, eventually, guest};
-use rustix::process::Signal;
+use runner_harness::{Finished, guest};
 use serde_json::Value;
 
 use crate::{NEWEST, begun};
-
-const INITIAL_CHECK: &str = "starting initial corruption check";
 
 /// Returns a run's findings about other nodes that are not Ready: the severity and the message of each.
 fn not_ready(run: &Finished) -> Vec<(String, String)> {
@@ -15,28 +12,19 @@ fn not_ready(run: &Finished) -> Vec<(String, String)> {
     found.map(|event| (text(&event["severity"]), text(&event["message"]))).collect()
 }
 
-/// Whether the member began with a copy of the first node's database, which the leader did not have to replace.
-fn copied(run: &Finished) -> bool {
-    let copy =
-        |step: &Value| step["step"] == "copy" && step["summary"].as_str().is_some_and(|said| said.contains(" from n1"));
-    run.events_of("step-finished").iter().any(copy) && !run.stdout.contains("copy-overtaken")
-}
-
 /// kubeadm and runner can join nodes of the same cluster: the first and the third node are kubeadm's, the second is
-/// runner's. At first there is no network plugin, as is usual while a control plane is set up; then there is one. The
-/// member that runner joins begins with a copy.
+/// runner's. At first there is no network plugin, as is usual while a control plane is set up; then there is one.
 #[tokio::test]
 #[ignore = "cargo xtask node"]
 async fn runner_and_kubeadm_join_nodes_of_one_cluster() {
     let plane = begun(NEWEST, 3).await;
-    let run = plane.runner_join(1, &["--output=json", "--seed=always"]).await;
+    let run = plane.runner_join(1, &["--output=json"]).await;
     let said = not_ready(&run);
     assert!(!said.is_empty(), "{}", run.stdout);
     assert!(
         said.iter().all(|(severity, message)| severity == "info" && message.contains("its etcd voter answers")),
         "{said:?}"
     );
-    assert!(copied(&run), "{}", run.stdout);
     plane.assert_voters(&[0, 1]).await;
     plane.kubeadm_join(2).await;
     plane.assert_voters(&[0, 1, 2]).await;
@@ -46,30 +34,6 @@ async fn runner_and_kubeadm_join_nodes_of_one_cluster() {
     }
     let status = plane.nodes[1].runner(&["status"]).await.expect_code(0);
     assert!(!status.stderr.contains("unfinished"), "{}", status.stderr);
-}
-
-/// runner's lease on a file of the data directory holds up an etcd in a container, too.
-#[tokio::test]
-#[ignore = "cargo xtask node"]
-async fn a_large_copy_is_not_checked_until_the_second_start() {
-    let plane = begun(NEWEST, 2).await;
-    let mut client = plane.nodes[0].etcd().await.unwrap();
-    for number in 0..700 {
-        client.put(format!("fill/{number}"), vec![b'x'; 1 << 20], None).await.unwrap();
-    }
-
-    let run = plane.runner_join(1, &["--output=json", "--seed=always"]).await;
-    assert!(copied(&run), "{}", run.stdout);
-    plane.assert_voters(&[0, 1]).await;
-    let node = &plane.nodes[1];
-    let log = node.read_etcd_logs();
-    assert!(log.contains("restarting local member") && !log.contains(INITIAL_CHECK), "{log}");
-
-    node.signal("etcd", Signal::KILL);
-    let find_check =
-        async || node.read_etcd_logs().contains("initial corruption checking passed").then_some(()).ok_or("not yet");
-    eventually("the check at the second start", SOON, find_check).await;
-    assert!(node.read_etcd_logs().contains(INITIAL_CHECK));
 }
 
 /// The same node can be joined by kubeadm and by runner, five times each, with a reset in between. With a network
@@ -143,14 +107,12 @@ async fn judged_by_plugins_of_three_languages() {
     }
 }
 
-/// Asserts that runner joins a node of this version, and that its member begins with a copy if this version's etcd
-/// allows that.
-async fn of_an_older_kubernetes(minor: &str, copies: bool) {
+/// Asserts that runner joins a node of this version.
+async fn of_an_older_kubernetes(minor: &str) {
     let plane = begun(minor, 2).await;
-    let run = plane.runner_join(1, &["--output=json", "--copy-rate=1Gi"]).await;
+    let run = plane.runner_join(1, &["--output=json"]).await;
     let said = not_ready(&run);
     assert!(!said.is_empty() && said.iter().all(|(severity, _)| severity == "info"), "{}", run.stdout);
-    assert_eq!(copied(&run), copies, "{}", run.stdout);
     plane.assert_voters(&[0, 1]).await;
     plane.reset(1).await;
     plane.assert_voters(&[0]).await;
@@ -159,18 +121,18 @@ async fn of_an_older_kubernetes(minor: &str, copies: bool) {
 #[tokio::test]
 #[ignore = "cargo xtask node"]
 async fn of_kubernetes_1_36() {
-    of_an_older_kubernetes("1.36", true).await;
+    of_an_older_kubernetes("1.36").await;
 }
 
 #[tokio::test]
 #[ignore = "cargo xtask node"]
 async fn of_kubernetes_1_35() {
-    of_an_older_kubernetes("1.35", true).await;
+    of_an_older_kubernetes("1.35").await;
 }
 
 /// This version comes with etcd 3.5.
 #[tokio::test]
 #[ignore = "cargo xtask node"]
 async fn of_kubernetes_1_33() {
-    of_an_older_kubernetes("1.33", false).await;
+    of_an_older_kubernetes("1.33").await;
 }

@@ -45,8 +45,6 @@ pub(crate) struct Source {
     pub(crate) line: &'static str,
     /// The name, which is kept in the server's folder: `Debian bookworm`, `tests/etcd/v3.6`.
     pub(crate) name: &'static str,
-    /// The programs besides `etcd` that only this source provides.
-    pub(crate) beside: &'static [&'static str],
     /// Downloads or builds the server and puts it in its folder.
     pub(crate) obtain: fn(&Context, &Source) -> Result<()>,
     /// What the user can do if that fails.
@@ -91,7 +89,7 @@ pub(crate) fn newest(context: &Context) -> Result<Server> {
         return Ok(Server { version: version(&program)?, program: program.canonicalize()?, source: String::new() });
     }
     let mut misses = Vec::new();
-    // The newest comes first, though its build takes more than a minute: with it, a join begins with a copy.
+    // The newest comes first, though its build takes more than a minute.
     let (go, debian) = (etcd_go::SOURCES.iter().rev(), etcd_debian::SOURCES.iter().rev());
     for source in go.clone().take(1).chain(debian).chain(go.skip(1)) {
         if let Some(newest) = at_hand(context)?.pop() {
@@ -171,8 +169,7 @@ impl Server {
     /// Whether this source has nothing to add: the server comes from it, or the user provided one of the same line.
     fn answers(&self, source: &Source) -> bool {
         let given = self.source.starts_with(GIVEN) && line(&self.version) == source.line;
-        let mut beside = source.beside.iter().map(|name| self.program.with_file_name(name));
-        (self.source == source.name || given) && beside.all(|program| program.is_file())
+        self.source == source.name || given
     }
 }
 
@@ -215,8 +212,6 @@ fn items(lines: &[&str], there: &[Server], failures: &[(&Source, anyhow::Error)]
         let versions: Vec<&str> =
             there.iter().filter(|server| line(&server.version) == name).map(|s| s.version.as_str()).collect();
         let state = match failures.iter().find(|(source, _)| source.line == name) {
-            // This source provides programs that no other source has.
-            Some((source, error)) if !source.beside.is_empty() => State::lacks(error, source.fix.to_owned()),
             _ if !versions.is_empty() => State::Here(versions.join(", ")),
             Some((source, error)) => State::lacks(error, source.fix.to_owned()),
             None => State::Lacks { why: "nothing provides it".to_owned(), fix: format!("{GIVEN_VARIABLE}=/path/to/etcd") },

@@ -14,8 +14,8 @@ const FIX: &str = "RUNNER_DEBIAN_MIRROR=<URL of a Debian mirror> cargo xtask set
 
 /// The sources, oldest version first. Testing and unstable are not used, because their packages change all the time.
 pub(crate) const SOURCES: &[Source] = &[
-    Source { line: "3.4", name: "Debian bookworm", beside: &[], obtain, fix: FIX },
-    Source { line: "3.5", name: "Debian trixie", beside: &[], obtain, fix: FIX },
+    Source { line: "3.4", name: "Debian bookworm", obtain, fix: FIX },
+    Source { line: "3.5", name: "Debian trixie", obtain, fix: FIX },
 ];
 
 fn obtain(context: &Context, source: &Source) -> Result<()> {

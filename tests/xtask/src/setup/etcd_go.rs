@@ -17,16 +17,9 @@ const LIMIT: Duration = Duration::from_secs(1500);
 
 /// The sources, oldest version first.
 pub(crate) const SOURCES: &[Source] = &[
-    Source { line: "3.5", name: "tests/etcd/v3.5", beside: &[], obtain, fix: FIX },
-    Source { line: "3.6", name: "tests/etcd/v3.6", beside: &["reference"], obtain, fix: FIX },
-    Source { line: "3.7", name: "tests/etcd/v3.7", beside: &["reference"], obtain, fix: FIX },
-];
-
-/// The oldest etcd of each line whose members begin with a copy; only `cargo xtask soak` needs them.
-/// kubeadm 1.37 installs the second.
-pub(crate) const OLDEST_COPIED: &[Source] = &[
-    Source { line: "3.6", name: "tests/etcd/v3.6.4", beside: &[], obtain, fix: FIX },
-    Source { line: "3.7", name: "tests/etcd/v3.7.0", beside: &[], obtain, fix: FIX },
+    Source { line: "3.5", name: "tests/etcd/v3.5", obtain, fix: FIX },
+    Source { line: "3.6", name: "tests/etcd/v3.6", obtain, fix: FIX },
+    Source { line: "3.7", name: "tests/etcd/v3.7", obtain, fix: FIX },
 ];
 
 /// Whether a server was built from this source, whose `go.mod` now pins another version.

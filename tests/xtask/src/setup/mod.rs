@@ -178,15 +178,6 @@ pub(crate) fn for_bench(context: &Context) -> Result<()> {
     Ok(())
 }
 
-/// Obtains what the soak needs: the servers whose members begin with a copy.
-pub(crate) fn for_soak(context: &Context) -> Result<()> {
-    let _held = begin(context)?;
-    for source in etcd_go::OLDEST_COPIED.iter().chain(etcd_go::SOURCES.iter().filter(|s| s.line != "3.5")) {
-        etcd::obtain(context, source)?;
-    }
-    Ok(())
-}
-
 /// Obtains what the faults on real hosts need: every etcd, and the checker of histories.
 pub(crate) fn for_host_faults(context: &Context) -> Result<()> {
     let _held = begin(context)?;

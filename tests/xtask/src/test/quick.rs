@@ -11,8 +11,7 @@ pub(super) const PARTS: [&str; 2] = [parts::RUNNER, parts::DEMO_ETCD];
 pub(super) const HINT: &str = "tests/xtask/src/test/quick.rs chooses the tests of that tier";
 
 /// The packages whose tests start real servers. Only those in [`END_TO_END_TESTS`] are in the quick tier.
-pub(super) const END_TO_END_PACKAGES: [&str; 5] =
-    ["runner-bench", "runner-chaos", "runner-e2e", "runner-example-vendor", "runner-soak"];
+pub(super) const END_TO_END_PACKAGES: [&str; 4] = ["runner-bench", "runner-chaos", "runner-e2e", "runner-example-vendor"];
 
 /// The tests of `runner-e2e` in the quick tier, by their program. They must pass with every version of etcd.
 const END_TO_END_TESTS: [(&str, &[&str]); 2] = [("engine", COMMAND_TESTS), ("plugins", PLUGIN_TESTS)];

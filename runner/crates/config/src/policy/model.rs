@@ -77,8 +77,7 @@ pub struct Spec {
     /// Default: `Restart`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub silent_learner: Option<Spelled<SilentLearner>>,
-    /// Whether the joining member begins with a copy of another member's database, made before the cluster is changed.
-    /// Default: `Auto`.
+    /// Has no effect: the leader always sends its database to the learner.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<Spelled<Seed>>,
     /// Backs up the cluster's database before a run changes the members. Default: no backup.

@@ -46,7 +46,7 @@ pub struct Profile {
     /// The default for what to do if the joining learner has all the data but does not serve.
     #[serde(default)]
     pub silent_learner: Option<Spelled<SilentLearner>>,
-    /// The default for whether the joining member begins with a copy of another member's database.
+    /// Has no effect, as in a policy.
     #[serde(default)]
     pub seed: Option<Spelled<Seed>>,
     /// The default for what to do with a learner that is not approved in time.

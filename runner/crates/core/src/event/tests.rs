@@ -48,7 +48,6 @@ fn every_kind() -> Vec<EventKind> {
             tolerance,
         }),
         EventKind::MemberAdded { id: MemberId(255) },
-        EventKind::CopyProgress(CopyProgress { from: text(), bytes: 1, bytes_total: 2, rate: 0.5, eta: Some(time) }),
         EventKind::SyncProgress(Progress {
             leader_index: 9,
             applied_index: 8,
@@ -59,7 +58,6 @@ fn every_kind() -> Vec<EventKind> {
             snapshot: true,
             eta: Some(time),
         }),
-        EventKind::DataCompared { with: text(), revision: 9, duration: time },
         EventKind::Undoing { step: Step::AddLearner },
         EventKind::Undone { step: Step::AddLearner, summary: text() },
         EventKind::UndoFailed { step: Step::AddLearner, error: text(), remedy: text() },
@@ -88,9 +86,7 @@ fn is_listed(kind: &EventKind) -> bool {
         | EventKind::Waiting { .. }
         | EventKind::Forecast(_)
         | EventKind::MemberAdded { .. }
-        | EventKind::CopyProgress(_)
         | EventKind::SyncProgress(_)
-        | EventKind::DataCompared { .. }
         | EventKind::Undoing { .. }
         | EventKind::Undone { .. }
         | EventKind::UndoFailed { .. }

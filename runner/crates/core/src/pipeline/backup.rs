@@ -8,10 +8,10 @@ use tokio::time::Instant;
 
 use super::adoption::Adoption;
 use super::backoff::observed;
+use super::backup_sources::sources;
 use super::findings;
 use super::plan::workflow::{RemovalCondition, Role, Workflow};
 use super::run::Run;
-use super::seed::choice::sources;
 use super::{Failure, Source};
 use crate::cluster::View;
 use crate::event::{Event, EventKind};

@@ -259,7 +259,7 @@ fn disk_below_database(view: &View, room: Option<u64>, findings: &mut Vec<Findin
 
 /// Tells if a large database is at least half empty, as the new member may have to receive and load the free pages, too.
 ///
-/// Only for a check: a member must not be defragmented while a join copies its database. And only if the cluster serves
+/// Only for a check: a member must not be defragmented while the leader sends its database. And only if the cluster serves
 /// clients while one member does not.
 fn half_empty_database(view: &View, findings: &mut Vec<Finding>) {
     let Some(status) = view.get_leader_status() else { return };

@@ -39,7 +39,7 @@ pub enum Record {
         /// What the command needs to create the same launcher, lock and plugins again. The pipeline does not read it.
         setup: serde_json::Value,
     },
-    /// Another member's database is about to be copied to this node.
+    /// Another member's database is about to be copied to this node. Only journals up to runner 0.3.0 have copies.
     CopyIntended {
         /// The state of the data directory before the copy. What was in it does not belong to this run.
         data_dir: DataDir,
@@ -77,12 +77,7 @@ pub enum Record {
         running: bool,
     },
     /// A copy is about to become the member's initial data.
-    Seeded {
-        /// The index of the last log entry in the copy.
-        index: u64,
-        /// The member that the copy was made from.
-        source: MemberId,
-    },
+    Seeded {},
     /// The copy did not become the member's initial data: the member starts without data.
     Unseeded,
     /// The member cannot use its copy. It is about to be removed, and added again without a copy.
@@ -130,13 +125,6 @@ pub struct JournalState {
     pub start_intended: bool,
     /// Whether the process was already running before this run would have started it.
     pub was_running: bool,
-    /// The index of the last log entry in the copy that the member started with, and the member whose database was
-    /// copied. `None` if the member started without a copy.
-    pub seeded: Option<(u64, MemberId)>,
-    /// Whether the member is about to be removed, to be added again without a copy.
-    pub seed_undoing: bool,
-    /// Whether a member could not use its copy. No other copy is made then.
-    pub seed_failed: bool,
     /// Whether the promotion may have been requested.
     pub promote_intended: bool,
     /// Whether the member is known to be a voter.
@@ -376,17 +364,15 @@ impl JournalState {
                 self.was_running = if self.start_intended { self.was_running } else { running };
                 self.start_intended = true;
             }
-            Record::Seeded { index, source } => self.seeded = Some((index, source)),
-            Record::Unseeded => self.seeded = None,
-            Record::SeedGivenUp => (self.seed_undoing, self.seed_failed) = (true, true),
+            // The member starts from whatever data it has.
+            Record::Seeded {} | Record::Unseeded => {}
             Record::SeedUndone => {
                 (self.before, self.add_intents, self.added) = (None, 0, None);
-                (self.start_intended, self.was_running, self.seeded) = (false, false, None);
-                self.seed_undoing = false;
+                (self.start_intended, self.was_running, self.undo_intended) = (false, false, false);
             }
             Record::PromoteIntended => self.promote_intended = true,
             Record::Promoted => self.promoted = true,
-            Record::UndoIntended => self.undo_intended = true,
+            Record::UndoIntended | Record::SeedGivenUp => self.undo_intended = true,
             Record::UndoGivenUp => self.undo_intended = false,
             Record::Finished { outcome } => self.finished = Some(outcome),
         }

@@ -1,7 +1,7 @@
 //! The operations on a cluster's members, each as a sequence of steps. They work on traits, so that the same code runs
 //! with a real cluster and with a simulated one.
 //!
-//! A join is `discover → check → (backup) → (copy) → lock → (replace) → add-learner → start-member → sync → promote →
+//! A join is `discover → check → (backup) → lock → (replace) → add-learner → start-member → sync → promote →
 //! verify → announce`. Each step first observes and then acts, so that a run can be repeated from any point.
 //! [`execute`] chooses the workflow that a plan asks for, and reports its end.
 
@@ -15,7 +15,7 @@ pub use leave::Membership;
 pub use liveness::{surely_takes_part, takes_part};
 pub use outcome::Conclusion;
 pub use plan::{Gate, JoinPlan, Purpose, Replaced, Timeouts};
-pub use ports::backups::{Backup, Backups};
+pub use ports::backups::{Backup, Backups, Source, Tell};
 pub use ports::launcher::{
     DEFAULT_ELECTION_TIMEOUT, DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started,
 };
@@ -23,7 +23,6 @@ pub use ports::lock::{JoinLock, Queue};
 pub use ports::platform::Platform;
 pub use ports::policy_engine::{Answer, Finding, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
 pub use ports::policy_feed::{AddedRules, PolicyFeed, Refreshed};
-pub use ports::seeder::{Comparison, Copied, CopyError, Seeder, Source, Tell};
 pub use ports::services::Services;
 pub use ports::successor::SuccessorNode;
 pub use removal::{makes_way, observe_led};
@@ -36,9 +35,7 @@ pub use versions::find_untested;
 pub use waiver::Waiver;
 pub use workflows::{check_for_worker, check_only};
 
-pub use crate::terms::{
-    FailurePolicy, FaultKind, Mode, OnApprovalTimeout, Outcome, Seed, Severity, SilentLearner, StaleLearner,
-};
+pub use crate::terms::{FailurePolicy, FaultKind, Mode, OnApprovalTimeout, Outcome, Severity, SilentLearner, StaleLearner};
 
 pub mod absent;
 pub mod adoption;
@@ -53,6 +50,7 @@ pub(crate) mod replacement;
 
 mod backoff;
 mod backup;
+mod backup_sources;
 mod claim;
 mod data_source;
 mod departure;
@@ -77,7 +75,6 @@ mod proof;
 mod recent_history;
 mod redundant;
 mod run;
-mod seed;
 mod selector;
 mod start;
 mod step;

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Newcomer;
 use crate::cluster::Member;
-use crate::terms::{OnApprovalTimeout, Seed, SilentLearner, StaleLearner};
+use crate::terms::{OnApprovalTimeout, SilentLearner, StaleLearner};
 
 pub(crate) mod continuation;
 pub(crate) mod workflow;
@@ -38,9 +38,6 @@ pub struct JoinPlan {
     /// What to do about our own learner if it has all the data but does not serve clients.
     #[serde(default)]
     pub silent_learner: SilentLearner,
-    /// Whether the member starts with a copy of another member's database.
-    #[serde(default)]
-    pub seed: Seed,
     /// What the run is for.
     #[serde(default)]
     pub purpose: Purpose,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use self::state::{AddState, CheckState, HistoryState, MemberState, Reports, SeedState};
+use self::state::{AddState, CheckState, HistoryState, MemberState, Reports};
 use super::adoption::{self, Adoption};
 use super::findings;
 use super::journal::{Journal, JournalError, Record};
@@ -66,7 +66,6 @@ pub(super) struct Run {
     /// When this process last made the backup that the policy asks for.
     pub(super) backed_up: Option<Instant>,
     pub(super) checks: CheckState,
-    pub(super) seed: SeedState,
     pub(super) add: AddState,
     pub(super) member: MemberState,
     pub(super) history: HistoryState,
@@ -106,7 +105,6 @@ impl Run {
             is_resumed: false,
             backed_up: None,
             checks: CheckState::default(),
-            seed: SeedState::default(),
             add: AddState { settles_at, ..AddState::default() },
             member: MemberState { promotion_sent, ..MemberState::default() },
             history: HistoryState::default(),
@@ -114,15 +112,6 @@ impl Run {
             reports: Reports { members_before, ..Reports::default() },
             started: Instant::now(),
         }
-    }
-
-    /// Forgets what is known of a member that was removed again, so that another one can be added.
-    pub(super) fn forget_member(&mut self) {
-        self.view = None;
-        self.add.last_intent = None;
-        self.seed = SeedState { is_chosen: self.seed.is_chosen, ..SeedState::default() };
-        self.member.window = Default::default();
-        self.member.own_status = Default::default();
     }
 
     /// Adds a hint that names `runner resume`, `rollback` or `start`. Those commands read this
@@ -169,8 +158,7 @@ impl Run {
     /// Sends an event to the event sink, and keeps it for the notifiers.
     pub(super) fn emit(&mut self, kind: EventKind) {
         let event = Event::now(kind);
-        let kept =
-            !matches!(event.kind, EventKind::SyncProgress(_) | EventKind::CopyProgress(_) | EventKind::PluginLog { .. });
+        let kept = !matches!(event.kind, EventKind::SyncProgress(_) | EventKind::PluginLog { .. });
         if kept && self.reports.events.len() < EVENTS_KEPT {
             self.reports.events.push((self.services.complete_event)(event.clone()));
         }
@@ -298,7 +286,6 @@ impl Run {
         MemberSpec {
             identity: Some(Identity { cluster_id: list.cluster_id, member_id: id }),
             started,
-            seeded: self.journal.state().seeded.is_some(),
             name: self.plan.name.clone(),
             // As the list spells them: old versions of etcd compare the texts (etcd#15127).
             peer_urls: list.get(id).map_or_else(|| self.plan.peer_urls.clone(), |m| m.peer_urls.clone()),
@@ -395,16 +382,6 @@ impl Run {
             view.members.retain(|seen| seen.member.id != old.id);
         }
         view
-    }
-
-    /// Returns the state of the data directory, as if this run had not created it for a copy.
-    pub(super) async fn data_dir_found(&self) -> Result<DataDir, Failure> {
-        let now = self.services.launcher.data_dir().await.map_err(Failure::launch)?;
-        Ok(match (&self.journal.state().copy_intended, now) {
-            // The directory was created for the copy.
-            (Some(DataDir::Absent), DataDir::Empty) => DataDir::Absent,
-            (_, now) => now,
-        })
     }
 
     /// Returns the state of the data directory before the first add, or `None` if no add was intended yet.

@@ -80,7 +80,6 @@ fn spec(plan: &JoinPlan, state: &JournalState, identity: Identity) -> MemberSpec
     MemberSpec {
         identity: Some(identity),
         started: true,
-        seeded: state.seeded.is_some() && !state.promoted && state.unfinished(),
         name: plan.name.clone(),
         peer_urls: plan.peer_urls.clone(),
         client_urls: plan.client_urls.clone(),

@@ -96,12 +96,7 @@ const ASIDES: &[Aside] = &[
         fixed: 12,
     },
     // server/etcdserver/api/snap/db.go
-    Aside {
-        line: (3, 7),
-        patches: 0..=1,
-        what: "can lose a received snapshot in a power cut after a join without a copy",
-        fixed: 2,
-    },
+    Aside { line: (3, 7), patches: 0..=1, what: "can lose a received snapshot in a power cut after a join", fixed: 2 },
     // server/etcdserver/raft.go
     Aside { line: (3, 7), patches: 0..=2, what: "sends the raft messages of a batch in reverse order", fixed: 3 },
     // server/etcdserver/apply/apply.go

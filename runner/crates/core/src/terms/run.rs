@@ -27,7 +27,7 @@ words! {
         Check = "check",
         /// Backs up the cluster's database, if the policy asks for that.
         Backup = "backup",
-        /// Copies another member's database to this node.
+        /// Copied another member's database to this node. Only stored records of runner 0.3.0 and earlier have this step.
         Copy = "copy",
         /// Takes the join lock.
         Lock = "lock",

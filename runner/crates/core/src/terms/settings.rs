@@ -27,15 +27,13 @@ words! {
         Wait = "wait",
     }
 
-    /// What data the joining member starts with.
-    #[derive(Default)]
+    /// A value of the key `seed`. It has no effect, but stored policies and profiles have it, and it is part of their digest.
     pub enum Seed {
-        /// Start with a copy of another member's database, made before the cluster is changed, or refuse the join.
+        /// Has no effect.
         Always = "always",
-        /// Start without data, unless the rate of a copy is limited: then start with a copy if one can be made in time.
+        /// Has no effect.
         Auto = "auto",
-        /// Start without data: once the member is a learner, the leader sends it everything.
-        #[default]
+        /// Has no effect.
         Never = "never",
     }
 

@@ -198,10 +198,6 @@ impl Launcher for ForeignUnit {
         data_dir::sized(&self.config.member.data_dir).await
     }
 
-    fn etcd_compares(&self) -> bool {
-        false
-    }
-
     async fn check_new_member(&self, _: &[String], _: &[String], _: &[Member]) -> Vec<Finding> {
         Vec::new()
     }

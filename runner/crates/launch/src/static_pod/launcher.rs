@@ -281,11 +281,6 @@ impl StaticPodLauncher {
 impl Launcher for StaticPodLauncher {
     forward_member_settings!();
 
-    /// The flags stay in the manifest, so etcd compares unless the operator's flags say otherwise.
-    fn etcd_compares(&self) -> bool {
-        flags::compares(&self.config.member.extra_args, true)
-    }
-
     async fn preflight(&self) -> Result<(), Problem> {
         let runs = self.runs().await;
         self.check()?;

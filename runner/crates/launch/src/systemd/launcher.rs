@@ -145,11 +145,6 @@ impl SystemdLauncher {
 impl Launcher for SystemdLauncher {
     forward_member_settings!();
 
-    /// The flags stay in the unit, so etcd compares unless the operator's flags say otherwise.
-    fn etcd_compares(&self) -> bool {
-        flags::compares(&self.config.member.extra_args, true)
-    }
-
     async fn preflight(&self) -> Result<(), Problem> {
         self.check().await?;
         let (member, runs) = (self.config.member.clone(), self.runs().await);

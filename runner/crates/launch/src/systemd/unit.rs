@@ -172,7 +172,6 @@ mod tests {
         MemberSpec {
             identity: Some(Identity { cluster_id: 7, member_id: MemberId(0xbeef) }),
             started: false,
-            seeded: false,
             name: "n2".into(),
             peer_urls: vec!["http://10.0.0.2:2380".into()],
             client_urls: vec!["http://10.0.0.2:2379".into()],

@@ -11,6 +11,8 @@ mod fence;
 pub mod messages;
 mod new_restore;
 mod read;
+#[cfg(test)]
+mod testing;
 mod v2_keys;
 mod write;
 mod writes;
@@ -19,9 +21,13 @@ pub(crate) use commits::has_commit_after;
 pub(crate) use fence::write_fence;
 pub(crate) use new_restore::{accept_restore, is_new_restore, is_unused_restore};
 pub use read::{WalError, read_header};
+#[cfg(test)]
+pub(crate) use testing::first_segment;
 pub(crate) use v2_keys::list_v2_keys;
-pub use write::{FIRST_SEGMENT, SEGMENT_BYTES, first_segment};
 pub(crate) use writes::find_last_write;
+
+/// The name of the first segment's file: sequence 0, index 0.
+pub(crate) const FIRST_SEGMENT: &str = "0000000000000000-0000000000000000.wal";
 
 /// The length of the word before each record, in bytes.
 const WORD: usize = 8;
@@ -57,7 +63,7 @@ const CRC_TABLE: [u32; 256] = {
 };
 
 /// Returns the CRC-32C (Castagnoli) of the bytes, continued from `seed`.
-pub fn crc32c(seed: u32, bytes: &[u8]) -> u32 {
+pub(crate) fn crc32c(seed: u32, bytes: &[u8]) -> u32 {
     !bytes.iter().fold(!seed, |crc, byte| crc >> 8 ^ CRC_TABLE[usize::from(crc as u8 ^ byte)])
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use runner_config::policy::{Backup, Watch};
 use runner_config::profile::ProfileFile;
-use runner_core::pipeline::{Failure, Gate, OnApprovalTimeout, Seed, SilentLearner, StaleLearner, Timeouts};
+use runner_core::pipeline::{Failure, Gate, OnApprovalTimeout, SilentLearner, StaleLearner, Timeouts};
 use runner_core::terms::LauncherKind;
 use runner_etcd::LOCK_PREFIX;
 use runner_kubernetes::{Names, client};
@@ -77,8 +77,6 @@ pub struct Defaults {
     pub stale_learner: StaleLearner,
     /// What to do if this node's learner has all the data but does not serve.
     pub silent_learner: SilentLearner,
-    /// Whether the joining member begins with a copy of another member's database.
-    pub seed: Seed,
     /// What to do with a learner that the plugins do not approve in time.
     pub on_approval_timeout: OnApprovalTimeout,
     /// The backup of a run whose policies have none.
@@ -131,7 +129,6 @@ impl Defaults {
             start_elsewhere: Duration::from_secs(30 * 60),
             stale_learner: StaleLearner::Wait,
             silent_learner: SilentLearner::Restart,
-            seed: Seed::Auto,
             on_approval_timeout: OnApprovalTimeout::Undo,
             backup: None,
             watch: Watch::default(),

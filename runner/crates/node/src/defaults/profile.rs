@@ -58,7 +58,6 @@ impl Defaults {
         self.start_elsewhere = profile.timeouts.start.map_or(self.start_elsewhere, |span| span.0);
         self.stale_learner = profile.stale_learner.map_or(self.stale_learner, |given| given.0);
         self.silent_learner = profile.silent_learner.map_or(self.silent_learner, |given| given.0);
-        self.seed = profile.seed.map_or(self.seed, |given| given.0);
         self.on_approval_timeout = profile.on_approval_timeout.map_or(self.on_approval_timeout, |given| given.0);
         self.apply_additions(&file);
         if let Some(AbsolutePath(root)) = &profile.root {

@@ -62,7 +62,6 @@ impl Defaults {
         let after = [
             ("staleLearner", format!("{:?}", self.stale_learner)),
             ("silentLearner", format!("{:?}", self.silent_learner)),
-            ("seed", format!("{:?}", self.seed)),
             ("onApprovalTimeout", format!("{:?}", self.on_approval_timeout)),
             ("names.namespace", self.kubernetes.namespace.clone()),
             ("names.lease", self.kubernetes.lease.clone()),

@@ -7,9 +7,9 @@ use runner_core::diagnosis::StoppedMember;
 use runner_core::pipeline::{Failure, Finding, Severity};
 use runner_core::refusal::Code;
 use runner_core::runner;
+use runner_database::{BoltError, ContentsError, contents};
 use runner_launch::Installation;
 use runner_launch::foreign::find_rivals;
-use runner_seed::{BoltError, Contents, ContentsError};
 use runner_tls::pki;
 
 use super::NodeMember;
@@ -64,7 +64,7 @@ pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Findin
 pub(crate) async fn find_damage(installation: &Installation) -> Option<Failure> {
     let path = installation.get_launcher().data_dir_path().join("member/snap/db");
     let file = path.metadata().is_ok_and(|found| found.is_file() && found.len() > 0).then(|| File::open(&path).ok())??;
-    match Contents::read_index(&file) {
+    match contents::read_index(&file) {
         Err(ContentsError::Database(error))
             if !matches!(error, BoltError::Io(_)) && !installation.is_data_in_use().await =>
         {

@@ -11,8 +11,8 @@ use runner_core::cluster::{Cluster as _, Version};
 use runner_core::pipeline::{Failure, Identity, Launcher};
 use runner_core::refusal::Code;
 use runner_core::runner;
+use runner_database::contents;
 use runner_launch::Installation;
-use runner_seed::Contents;
 
 use super::NodeMember;
 use super::node_member::open_database;
@@ -81,7 +81,7 @@ impl NodeMember {
             data_dir: launcher.data_dir_name(),
             image: image.and_then(|text| Version::parse(&text)),
             data_version: open_database(&launcher.data_dir_path())
-                .and_then(|file| Contents::read_cluster_version(&file).ok()?),
+                .and_then(|file| contents::read_cluster_version(&file).ok()?),
             witness,
             // The flags in a journal have started this member before.
             has_untried_flags: matches!(caller, Caller::Init { .. } | Caller::Join)

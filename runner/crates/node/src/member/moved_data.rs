@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use runner_core::pipeline::Failure;
+use runner_database::contents;
 use runner_launch::recovery::follow_own_unit;
-use runner_seed::Contents;
 
 use super::NodeMember;
 use super::node_member::{open_database, read_identity};
@@ -57,7 +57,7 @@ fn refuse_copy(name: &str, original: &Path, copy: &Path) -> Failure {
 }
 
 fn read_index(data_dir: &Path) -> Option<u64> {
-    Contents::read_index(&open_database(data_dir)?).ok()
+    contents::read_index(&open_database(data_dir)?).ok()
 }
 
 #[cfg(test)]

@@ -9,10 +9,10 @@ use runner_core::diagnosis::make_entry;
 use runner_core::pipeline::{Failure, Identity, JoinPlan, JournalState};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
+use runner_database::contents;
 use runner_launch::foreign::Described;
 use runner_launch::recovery::Staging;
 use runner_launch::{Installation, PodRestart, resolved};
-use runner_seed::Contents;
 
 use super::MANUAL_STEPS;
 use super::certificates::derive_trust;
@@ -304,7 +304,7 @@ pub(crate) fn open_database(data_dir: &Path) -> Option<File> {
 
 /// Returns the members in a data directory's database, or none if it cannot be read.
 pub(crate) fn read_members_in(data_dir: &Path) -> Vec<Member> {
-    open_database(data_dir).and_then(|file| Contents::read_members(&file).ok()).unwrap_or_default()
+    open_database(data_dir).and_then(|file| contents::read_members(&file).ok()).unwrap_or_default()
 }
 
 pub(super) fn make_plan(name: String, peer_urls: Vec<String>, client_urls: Vec<String>, defaults: &Defaults) -> JoinPlan {

@@ -3,9 +3,9 @@
 use runner_core::pipeline::{DataDir, Failure, Identity, JournalState, Launcher, Running};
 use runner_core::refusal::Code;
 use runner_core::runner;
+use runner_database::contents;
 use runner_launch::recovery::Staging;
 use runner_recovery::{Recovery, StoredMember};
-use runner_seed::Contents;
 
 use super::NodeMember;
 use super::lost_starter::{Caller, refuse_other_data_dir};
@@ -108,7 +108,7 @@ impl NodeMember {
         stored.recoveries = Recovery::list_recovered(self.state.folder());
         stored.recoveries.retain(|recovery| recovery.new_identity == Some(identity));
         let database = open_database(&launcher.data_dir_path());
-        stored.removed = Vec::from_iter(database.and_then(|file| Contents::read_removed(&file).ok()).unwrap_or_default());
+        stored.removed = Vec::from_iter(database.and_then(|file| contents::read_removed(&file).ok()).unwrap_or_default());
         stored.left_behind.clone_from(&self.config.left_behind);
 
         let cluster = self.config.cluster_without_quorum()?;

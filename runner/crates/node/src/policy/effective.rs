@@ -108,7 +108,6 @@ fn merge_limits(flags: &PolicyRequest, spec: &Spec, defaults: &Defaults, overrid
         timeouts: given.timeouts.over(spec.timeouts.over(usual)),
         stale_learner: stale.unwrap_or(defaults.stale_learner),
         silent_learner: silent.unwrap_or(defaults.silent_learner),
-        seed: choose("--seed", given.seed.map(|it| it.0), spec.seed.map(|it| it.0), overrides).unwrap_or(defaults.seed),
         on_approval_timeout: spec.on_approval_timeout.map_or(defaults.on_approval_timeout, |given| given.0),
     }
 }

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use runner_core::pipeline::{Gate, JoinPlan, OnApprovalTimeout, Purpose, Seed, SilentLearner, StaleLearner, Timeouts};
+use runner_core::pipeline::{Gate, JoinPlan, OnApprovalTimeout, Purpose, SilentLearner, StaleLearner, Timeouts};
 use runner_tls::pki::{NodeNames, Pki};
 
 use crate::defaults::Defaults;
@@ -26,7 +26,6 @@ pub struct RunLimits {
     pub stale_learner: StaleLearner,
     pub on_approval_timeout: OnApprovalTimeout,
     pub silent_learner: SilentLearner,
-    pub seed: Seed,
 }
 
 impl Planned {
@@ -63,13 +62,13 @@ impl Planned {
 impl RunLimits {
     /// Returns the limits of a run without flags and without a policy.
     pub fn of(defaults: &Defaults) -> Self {
-        let Defaults { gate, timeouts, stale_learner, on_approval_timeout, silent_learner, seed, .. } = *defaults;
-        Self { gate, timeouts, stale_learner, on_approval_timeout, silent_learner, seed }
+        let Defaults { gate, timeouts, stale_learner, on_approval_timeout, silent_learner, .. } = *defaults;
+        Self { gate, timeouts, stale_learner, on_approval_timeout, silent_learner }
     }
 }
 
 pub fn plan(planned: Planned, endpoints: Vec<String>, limits: RunLimits) -> JoinPlan {
-    let RunLimits { gate, timeouts, stale_learner, on_approval_timeout, silent_learner, seed } = limits;
+    let RunLimits { gate, timeouts, stale_learner, on_approval_timeout, silent_learner } = limits;
     JoinPlan {
         run: uuid::Uuid::now_v7().to_string(),
         name: planned.name,
@@ -81,7 +80,6 @@ pub fn plan(planned: Planned, endpoints: Vec<String>, limits: RunLimits) -> Join
         stale_learner,
         silent_learner,
         on_approval_timeout,
-        seed,
         purpose: Purpose::Voter,
         most_voters: None,
         replaces: None,

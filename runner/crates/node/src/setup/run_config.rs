@@ -8,16 +8,16 @@ use runner_config::policy::Backup;
 use runner_core::cluster::Member;
 use runner_core::event::{Event, EventSink};
 use runner_core::pipeline::{
-    Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Platform, Seeder, Services,
+    Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Platform, Services,
 };
 use runner_core::requirement::AppliedPolicy;
 use runner_core::runner;
 use runner_core::summary::StandingPolicy;
 use runner_core::workflow::{Workflow, chain_backups};
+use runner_database::BackupFolder;
 use runner_etcd::{EtcdCluster, EtcdLock};
 use runner_host::Recorder;
 use runner_kubernetes::{KubernetesSession, KubernetesSettings};
-use runner_seed::{BackupFolder, Copier, Draft, LocalDisk};
 use runner_tls::ClientTls;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
@@ -84,9 +84,6 @@ pub struct RunConfig {
     /// The prefix of the lock's keys. `None` uses the default.
     #[serde(default)]
     pub lock_prefix: Option<String>,
-    /// The limit for copying a database, in bytes per second. `None` copies as fast as possible.
-    #[serde(default)]
-    pub copy_rate: Option<u64>,
     /// The backups that are made before the members change.
     #[serde(default)]
     pub backup: Option<Backup>,
@@ -143,7 +140,6 @@ impl RunConfig {
             kubeconfig: None,
             profile: None,
             lock_prefix: None,
-            copy_rate: None,
             backup: None,
             more_backups: Vec::new(),
             kubernetes: None,
@@ -275,13 +271,11 @@ impl RunConfig {
             endpoint: self.endpoint_check.clone(),
             successor: self.node_proof.as_ref().map(|proof| proof.open(&plan.run)),
         }));
-        let seeder = self.seeder(&cluster, &*launcher);
         let backups = open_backups(self.backup.iter().chain(&self.more_backups), &cluster);
         let complete_event = Arc::new(|event| event);
         Ok(Services {
             cluster,
             launcher,
-            seeder,
             backups,
             lock,
             policy,
@@ -313,18 +307,11 @@ impl RunConfig {
         Ok(Arc::new(self.trust.client_if_known()?.with_peer_tls(self.launcher.as_peer())))
     }
 
-    /// Creates the seeder, which copies a database, or returns `None` if runner may not write the member's files.
-    fn seeder(&self, cluster: &Arc<EtcdCluster>, launcher: &dyn Launcher) -> Option<Arc<dyn Seeder>> {
-        self.launcher.own_data_dir()?;
-        let (cluster, data_dir) = (Arc::clone(cluster), launcher.data_dir_path());
-        Some(Arc::new(Copier::new(cluster, Arc::new(LocalDisk), data_dir, self.copy_rate)))
-    }
-
     /// Removes the remains of the unfinished copy of the run in this state, with the data directory if that was made for
     /// it. Returns whether there were any.
     pub(crate) fn discard_copy(&self, state: &JournalState) -> std::io::Result<bool> {
-        let made = state.copy_intended == Some(DataDir::Absent);
-        self.launcher.own_data_dir().map_or(Ok(false), |data_dir| Draft::discard(&LocalDisk, data_dir, made))
+        let made = state.copy_intended == Some(DataDir::Absent) && !state.start_intended;
+        self.launcher.own_data_dir().map_or(Ok(false), |data_dir| runner_launch::discard_copy(data_dir, made))
     }
 
     /// Drops the plugins that are built into another program. The undo would only notify them, and must not depend on

@@ -8,8 +8,8 @@ use runner_core::diagnosis::{Known, RecoveryClient, diagnose};
 use runner_core::history::{ClusterHistory, HistoryReport};
 use runner_core::pipeline::{Failure, Outcome};
 use runner_core::runner;
+use runner_database::stored;
 use runner_recovery::Snapshot;
-use runner_seed::stored;
 
 /// Needs no quorum.
 pub async fn read_cluster(client: &dyn RecoveryClient, known: &Known) -> Result<HistoryReport, Failure> {

@@ -175,7 +175,6 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     let spec = MemberSpec {
         identity: None,
         started: false,
-        seeded: false,
         name: planned.name.clone(),
         peer_urls: planned.peer_urls.clone(),
         client_urls: planned.client_urls.clone(),

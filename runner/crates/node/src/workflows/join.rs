@@ -67,6 +67,14 @@ pub(crate) async fn execute_run(
     host: &dyn Host,
 ) -> Result<Outcome, Failure> {
     let run = journal.state();
+    if run.copy_intended.is_some() {
+        run_config.discard_copy(run).map_err(|error| {
+            Failure::new(Outcome::Stuck, format!("cannot remove the run's copy of the database: {error}")).hint(format!(
+                "remove `{}` in the member's data directory, and repeat this command",
+                runner_launch::UNFINISHED
+            ))
+        })?;
+    }
     let member = NodeMember::open(plan, run_config.clone(), state.clone(), run.clone(), host).await;
     // A resumed join begins by starting its member.
     if operation == Operation::Resume && run.start_intended && !run.undo_intended {

@@ -10,7 +10,7 @@ use runner_core::diagnosis::{Command, Lineage, RecoveryClient, Survey, Verdict, 
 use runner_core::pipeline::{Failure, JoinPlan};
 use runner_core::refusal::Code;
 use runner_core::runner;
-use runner_seed::stored;
+use runner_database::stored;
 
 use crate::installed::read_file;
 use crate::neighbours::is_among;

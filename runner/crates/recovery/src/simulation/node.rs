@@ -9,8 +9,8 @@ use runner_core::Problem;
 use runner_core::diagnosis::Fence;
 use runner_core::history::HistoryEntry;
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Outcome};
+use runner_database::stored::Recoveries;
 use runner_launch::recovery::Programs;
-use runner_seed::stored::Recoveries;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 

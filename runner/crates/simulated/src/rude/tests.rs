@@ -5,17 +5,8 @@ use runner_core::pipeline::Purpose;
 
 use super::*;
 
-const CALM: Rude = Rude {
-    version: "3.5.35",
-    voters: 3,
-    down: 0,
-    busy: false,
-    seeded: false,
-    replaces: None,
-    actor: Actor::Hides,
-    call: 0,
-    dies: None,
-};
+const CALM: Rude =
+    Rude { version: "3.5.35", voters: 3, down: 0, busy: false, replaces: None, actor: Actor::Hides, call: 0, dies: None };
 
 /// Returns a world in which the run's learner runs, after these incidents.
 fn with_learner(incidents: &[Incident]) -> World {

@@ -31,10 +31,7 @@ pub(super) struct Settings {
     pub(super) catch_up: CatchUp,
     pub(super) replay_rate: f64,
     pub(super) snapshot_rate: f64,
-    /// Whether the operator has limited the rate of a copy, which makes `Seed::Auto` copy.
-    pub(super) is_copy_limited: bool,
     pub(super) apply_rate: f64,
-    pub(super) hash_takes: Duration,
     pub(super) out_of_sight: bool,
     pub(super) lock_ttl: Duration,
     pub(super) faults: Faults,
@@ -88,9 +85,7 @@ impl Default for Builder {
             catch_up: CatchUp::Auto,
             replay_rate: 50_000.0,
             snapshot_rate: 100_000_000.0,
-            is_copy_limited: true,
             apply_rate: f64::INFINITY,
-            hash_takes: Duration::ZERO,
             out_of_sight: false,
             lock_ttl: Duration::from_secs(30),
             faults: Faults::none(),
@@ -220,22 +215,9 @@ impl Builder {
         self
     }
 
-    /// Sets no limit for the rate of a copy. By default, the limit is the rate of the network.
-    #[must_use]
-    pub fn without_copy_rate(mut self) -> Self {
-        self.0.is_copy_limited = false;
-        self
-    }
-
     /// How many received entries a member that is behind applies per second. Default: no limit.
     pub fn apply_rate(mut self, entries: u64) -> Self {
         self.0.apply_rate = entries as f64;
-        self
-    }
-
-    /// How long a member takes to hash its data; meanwhile it does not answer. Default: 0 s.
-    pub fn hash_takes(mut self, time: Duration) -> Self {
-        self.0.hash_takes = time;
         self
     }
 

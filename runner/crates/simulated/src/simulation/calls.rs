@@ -127,8 +127,6 @@ impl State {
             Reached::Listening
         } else if !self.nodes[node].client_open {
             Reached::Nobody
-        } else if let Some(left) = self.nodes[node].hashes_until.checked_sub(self.now).filter(|left| !left.is_zero()) {
-            Reached::Answered(Attempt::Soon(left, TIMED_OUT))
         } else if !matches!(op, Op::Status | Op::ReadSeries) && self.sees_itself_learner(node) {
             Reached::Answered(Attempt::Done(Err(NOT_FOR_LEARNER)))
         } else {

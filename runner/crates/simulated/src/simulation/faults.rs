@@ -6,7 +6,6 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 
-use super::seeder::Miscopy;
 use runner_core::cluster::{AlarmKind, Reason};
 
 /// A call that the runner makes to the simulated world.
@@ -52,16 +51,6 @@ pub enum Op {
     DiscardData,
     /// `Launcher::data_size`.
     DataSize,
-    /// `Seeder::preflight`.
-    CopyPreflight,
-    /// `Seeder::copy`, when it begins.
-    Copy,
-    /// `Seeder::finish`.
-    Seed,
-    /// `Seeder::compare`.
-    Compare,
-    /// `Seeder::discard`.
-    DiscardCopy,
     /// `JoinLock::try_acquire`.
     Acquire,
     /// `JoinLock::held`.
@@ -165,10 +154,6 @@ pub enum Incident {
     Unname(String),
     /// Clients write this many entries a second.
     WriteRate(u64),
-    /// Every copy that is made from now on has this defect.
-    Miscopies(Miscopy),
-    /// This node's data silently differs from that of the other members.
-    Diverges(String),
     /// This node's member is at revision 1, whatever it has applied.
     LacksKeys(String),
     /// This node's member lists a further voter at its peer port.
@@ -213,8 +198,6 @@ impl Op {
     /// The calls to the launcher.
     pub const LAUNCHER: &[Self] =
         &[Self::Preflight, Self::DataDir, Self::Start, Self::Running, Self::Stop, Self::DiscardData, Self::DataSize];
-    /// The calls to the seeder, which copies the database.
-    pub const SEEDER: &[Self] = &[Self::CopyPreflight, Self::Copy, Self::Seed, Self::Compare, Self::DiscardCopy];
     /// The calls to the join lock.
     pub const LOCK: &[Self] = &[Self::Acquire, Self::Held, Self::WaitedFor, Self::Release];
     /// The calls that change something.
@@ -291,15 +274,6 @@ impl Faults {
             };
         }
         plan
-    }
-
-    /// The same plan with up to two more faults on calls of these kinds; the same seed gives the same plan.
-    pub fn and_of(self, seed: u64, ops: &[Op]) -> Self {
-        let mut rng = SmallRng::seed_from_u64(!seed);
-        (0..rng.random_range(0..=2)).fold(self, |plan, _| {
-            let op = *ops.choose(&mut rng).unwrap_or(&Op::Copy);
-            plan.at(op, rng.random_range(1..=3), random_fault(&mut rng))
-        })
     }
 }
 

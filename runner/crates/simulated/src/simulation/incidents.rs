@@ -4,7 +4,6 @@ use super::By;
 use super::MutationKind;
 use super::faults::Incident;
 use super::members::{Progress, Proposal};
-use super::seeder::Miscopy;
 use super::state::{Pending, State};
 use runner_core::cluster::oracle::Change;
 use runner_core::cluster::{Alarm, MemberId};
@@ -106,10 +105,6 @@ impl State {
                 }
             }
             Incident::WriteRate(entries) => self.write_rate = entries as f64,
-            Incident::Miscopies(miscopy) => self.miscopy = Some(miscopy),
-            Incident::Diverges(name) => {
-                self.nodes.iter_mut().filter(|n| n.name == name).for_each(|n| n.miscopy = Some(Miscopy::Data));
-            }
             Incident::LacksKeys(name) => self.nodes_without_keys.push(name),
             Incident::ListsRemovedVoter(name) => self.nodes_with_removed_voter.push(name),
             Incident::Refuse(op, reason) => self.refused.push((op, reason)),

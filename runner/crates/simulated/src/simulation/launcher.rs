@@ -163,10 +163,6 @@ impl Launcher for SimulatedLauncher {
         None
     }
 
-    fn etcd_compares(&self) -> bool {
-        false
-    }
-
     fn knows_log_dir(&self) -> bool {
         true
     }
@@ -224,7 +220,6 @@ impl Node {
 
     pub(super) fn set_data_dir(&mut self, data: DataDir) {
         (self.size, self.matched, self.applied) = (0.0, 0.0, 0.0);
-        (self.draft, self.miscopy) = (None, None);
         self.data = match data {
             DataDir::Absent => Data::Absent,
             DataDir::Empty => Data::Empty,

@@ -5,7 +5,7 @@
 //! `members.rs` and `rules.rs` hold what etcd answers: its words, the order of its checks, and the differences between
 //! 3.4 and 3.7.
 //!
-//! It models membership, leadership, log positions, copies and the life of a starting member. It does not model keys
+//! It models membership, leadership, log positions, and the life of a starting member. It does not model keys
 //! and values, TLS, authentication, leases, compaction, or what a client library does on top.
 //!
 //! ```
@@ -38,7 +38,6 @@ pub use faults::{Fault, Faults, Incident, Op, When};
 pub use launcher::SimulatedLauncher;
 pub use lock::SimulatedLock;
 pub use rules::CatchUp;
-pub use seeder::{Miscopy, SimulatedSeeder};
 
 use runner_core::cluster::{MemberId, MemberList, Reason};
 use runner_core::pipeline::DataDir;
@@ -62,7 +61,6 @@ mod node;
 mod raft;
 mod records;
 mod rules;
-mod seeder;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -186,12 +184,6 @@ impl Simulation {
     pub fn launcher(&self, node: &str) -> Arc<SimulatedLauncher> {
         let at = self.shared.with(|state| state.machine(node));
         Arc::new(SimulatedLauncher::new(self.shared.clone(), at, node))
-    }
-
-    /// Returns the seeder that copies a database to the machine with this name.
-    pub fn seeder(&self, node: &str) -> Arc<SimulatedSeeder> {
-        let at = self.shared.with(|state| state.machine(node));
-        Arc::new(SimulatedSeeder::new(self.shared.clone(), at, node))
     }
 
     /// Returns the join lock for this run on this node.
@@ -321,24 +313,6 @@ impl Simulation {
             let at = s.machine(node);
             s.nodes[at].data_dir()
         })
-    }
-
-    /// Whether the machine holds a copy of a database that is not yet a member's data.
-    pub fn copy_left(&self, node: &str) -> bool {
-        self.shared.with(|s| s.node_named(node).is_some_and(|n| s.nodes[n].draft.is_some()))
-    }
-
-    /// Removes such a copy, as `runner rollback --abandon` does, which closes a run and touches nothing else.
-    pub fn discard_copy(&self, node: &str) {
-        self.shared.with(|s| {
-            let at = s.machine(node);
-            s.discard_copy(at, false);
-        });
-    }
-
-    /// The defect of the copy that the machine's member began with, if any.
-    pub fn miscopied(&self, node: &str) -> Option<Miscopy> {
-        self.shared.with(|s| s.node_named(node).and_then(|n| s.nodes[n].miscopy))
     }
 
     /// Sets the content of the machine's data directory. Not for a machine whose etcd runs.

@@ -5,7 +5,6 @@ use std::time::Duration;
 use super::builder::Settings;
 use super::raft::is_cut;
 use super::rules::{self, CatchUp};
-use super::seeder::{Draft, Miscopy};
 use super::state::{Done, LaunchCall, Pending, State};
 use runner_core::cluster::{MemberId, MemberMetrics, Version};
 use runner_core::pipeline::{Identity, MemberSpec};
@@ -93,12 +92,6 @@ pub(super) struct Node {
     pub(super) belief: Option<MemberId>,
     /// Whether it sees itself as a learner although it is a voter.
     pub(super) mistaken: bool,
-    /// Until then it reads all of its data, and answers no call.
-    pub(super) hashes_until: Duration,
-    /// A copy of another member's database that is not yet a member's data.
-    pub(super) draft: Option<Draft>,
-    /// The defect of the copy that its member began with, or a later defect of its data.
-    pub(super) miscopy: Option<Miscopy>,
 }
 
 impl Node {
@@ -137,9 +130,6 @@ impl Node {
             frozen: false,
             belief: None,
             mistaken: false,
-            hashes_until: Duration::ZERO,
-            draft: None,
-            miscopy: None,
         }
     }
 
@@ -168,11 +158,6 @@ impl Node {
     /// Whether it takes part in raft.
     pub(super) fn raft(&self) -> bool {
         self.up_since.is_some() && self.booted && !self.frozen
-    }
-
-    /// Whether its log matches the leader's.
-    pub(super) fn fits(&self) -> bool {
-        self.miscopy != Some(Miscopy::Term)
     }
 
     pub(super) fn metrics(&self) -> MemberMetrics {
@@ -311,7 +296,7 @@ impl State {
                     Data::Absent => {}
                     _ => target.data = if folder { Data::Absent } else { Data::Empty },
                 }
-                (target.size, target.matched, target.applied, target.miscopy) = (0.0, 0.0, 0.0, None);
+                (target.size, target.matched, target.applied) = (0.0, 0.0, 0.0);
                 self.reconsider();
             }
         }
@@ -354,11 +339,6 @@ impl State {
                 continue;
             }
             let node = &mut self.nodes[at];
-            if !node.fits() {
-                // The leader believes what the member says about its own progress.
-                entry.match_index = node.matched;
-                continue;
-            }
             // The leader itself, and voters that were never away: they keep up, whatever the catch-up rates are.
             let keeps_up = entry.steady && node.matched + self.write_rate * seconds + 16.0 >= index;
             if at == leader || keeps_up {

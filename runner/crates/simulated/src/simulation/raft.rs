@@ -15,8 +15,7 @@ pub(super) fn is_cut(cuts: &[[usize; 2]], a: usize, b: usize) -> bool {
 impl State {
     /// Whether two nodes' members exchange raft's messages.
     pub(super) fn linked(&self, a: usize, b: usize) -> bool {
-        self.has_route(a, b)
-            && [a, b].iter().all(|n| self.nodes[*n].raft() && self.nodes[*n].fits() && !self.nodes[*n].is_mute)
+        self.has_route(a, b) && [a, b].iter().all(|n| self.nodes[*n].raft() && !self.nodes[*n].is_mute)
     }
 
     /// Whether the first node's member counts the other as connected. A hanging disk does not

@@ -15,7 +15,6 @@ use super::faults::{Incident, Op, When};
 use super::lock::Place;
 use super::members::{Entry, Outcome, Proposal};
 use super::node::{Data, Node};
-use super::seeder::Miscopy;
 use super::{Call, Mutation};
 use runner_core::cluster::{Alarm, MemberId, MemberList};
 use runner_core::pipeline::Identity;
@@ -117,8 +116,6 @@ pub(super) struct State {
     pub(super) leaderless: Duration,
     pub(super) baseline: MemberList,
     pub(super) newcomer: Option<usize>,
-    /// The defect of every copy that is made, if any.
-    pub(super) miscopy: Option<Miscopy>,
     /// The names of the nodes that [`Incident::LacksKeys`] has befallen.
     pub(super) nodes_without_keys: Vec<String>,
     /// The same for [`Incident::ListsRemovedVoter`].
@@ -173,7 +170,6 @@ impl State {
             leaderless: Duration::ZERO,
             baseline: MemberList::default(),
             newcomer: None,
-            miscopy: None,
             nodes_without_keys: Vec::new(),
             nodes_with_removed_voter: Vec::new(),
             lost: Vec::new(),

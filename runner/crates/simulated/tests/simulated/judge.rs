@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{DataDir, JoinLock as _, Operation, Replaced};
-use runner_core::terms::{Outcome, Seed};
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
-use runner_simulated::{Faults, Incident, Moment, Op, Simulation};
+use runner_simulated::{Faults, Incident, Simulation};
 
 use crate::unwell::{node, voter};
 use crate::watch::standing_by;
@@ -114,19 +113,6 @@ fn each_leftover_of_an_undo_is_rejected() {
     let lock = world.simulation.lock(&world.plan().run, NODE);
     virtually(lock.try_acquire(&leader_url(&world))).unwrap();
     assert_rejected(&world, "the lock is still held");
-}
-
-#[test]
-fn a_wrong_copy_and_a_forgotten_one_are_rejected() {
-    let joined = three_voters().seeded(Seed::Always);
-    assert_eq!(virtually(joined.run(Operation::Join)).outcome, Outcome::Joined);
-    joined.simulation.incident(Incident::Diverges(NODE.into()));
-    assert_rejected(&joined, "a wrong copy");
-
-    let lock = joined.simulation.trace().into_iter().find(|call| call.op == Op::Acquire).unwrap();
-    let killed = three_voters().seeded(Seed::Always);
-    virtually(killed.run_until_crash(Operation::Join, lock.number, Moment::Before));
-    assert_rejected(&killed, "a copy is left");
 }
 
 #[test]

@@ -25,7 +25,6 @@ mod replace;
 mod rude;
 mod rude_promotions;
 mod rude_removals;
-mod seeded;
 mod silent;
 mod standby;
 mod suspended;

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use runner_core::pipeline::{Conclusion, Operation, Purpose, Replaced};
-use runner_core::terms::{Outcome, Seed};
+use runner_core::terms::Outcome;
+use runner_core::workflow::RemovalCondition;
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Moment, MutationKind};
 
@@ -13,7 +14,6 @@ pub(crate) fn replacing(version: &str, voters: usize, down: bool, faults: Faults
     let name = world.simulation.voter(voters);
     let member = world.simulation.baseline().members.into_iter().find(|member| member.name == name).expect("it is there");
     world.plan_mut().replaces = Some(Replaced { member, first: down });
-    world.plan_mut().seed = if World::begins_with_copies(version) { Seed::Auto } else { Seed::Never };
     if down {
         world.simulation.incident(Incident::Crash(name));
         world.wait(Duration::from_secs(10));
@@ -68,16 +68,15 @@ fn a_member_is_replaced_wherever_its_runner_dies() {
     }
 }
 
-/// A voter is replaced because its data differs: its successor gets none of that, and is not compared with it.
 #[test]
-fn the_data_comes_from_those_who_stay() {
-    for voters in 2..=5 {
-        let world = replacing("3.7.3", voters, false, Faults::none());
-        world.simulation.incident(Incident::Diverges(world.simulation.voter(voters)));
-        let conclusion = virtually(world.run(Operation::Join));
-        assert_eq!(conclusion.outcome, Outcome::Joined, "{voters} voters: {conclusion:?}\n{}", world.story());
-        assert!(world.must_be_whole("one differs") && gone(&world), "{voters} voters\n{}", world.story());
-    }
+fn a_replacement_notices_that_the_member_has_left_since_it_was_chosen() {
+    let world = replacing("3.7.3", 4, false, Faults::none());
+    let old = world.plan().replaces.clone().expect("it replaces").member;
+    let removal = world.plan_removal(old, RemovalCondition::Always);
+    assert_eq!(virtually(removal.run(Operation::Join)).outcome, Outcome::Removed);
+
+    assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::CheckRefused);
+    assert!(world.story().contains("replaced-member-gone") && world.simulation.added().is_empty(), "{}", world.story());
 }
 
 #[test]

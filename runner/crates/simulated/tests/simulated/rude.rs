@@ -9,29 +9,28 @@ use runner_simulated::rude::{Actor, Replaces, Rude};
 
 use crate::tier::read_sample_step;
 
-/// Clusters on both sides of each change of etcd's rules, in every size: version, voters, voters that are down, whether the
-/// newcomer begins with a copy, and whom it replaces.
-const CLUSTERS: [(&str, usize, usize, bool, Option<Replaces>); 20] = [
-    ("3.5.35", 1, 0, false, None),
-    ("3.5.35", 3, 0, false, None),
-    ("3.4.23", 1, 0, false, None),
-    ("3.4.23", 2, 0, false, None),
-    ("3.5.29", 4, 0, false, None),
-    ("3.5.30", 4, 1, false, None),
-    ("3.6.10", 3, 0, false, None),
-    ("3.6.11", 5, 1, false, None),
-    ("3.6.16", 1, 0, false, None),
-    ("3.7.3", 1, 0, false, None),
-    ("3.7.3", 2, 0, false, None),
-    ("3.7.3", 5, 0, false, None),
-    ("3.6.16", 1, 0, true, None),
-    ("3.7.3", 3, 0, true, None),
-    ("3.5.35", 3, 0, false, Some(Replaces::Lost)),
-    ("3.7.3", 5, 0, true, Some(Replaces::Lost)),
-    ("3.6.16", 5, 1, false, Some(Replaces::Lost)),
-    ("3.5.35", 3, 0, false, Some(Replaces::Running)),
-    ("3.7.3", 5, 0, true, Some(Replaces::Running)),
-    ("3.7.3", 1, 0, false, Some(Replaces::Running)),
+/// Clusters on both sides of each change of etcd's rules, in every size: version, voters, voters that are down, and whom
+/// the newcomer replaces.
+const CLUSTERS: [(&str, usize, usize, Option<Replaces>); 19] = [
+    ("3.5.35", 1, 0, None),
+    ("3.5.35", 3, 0, None),
+    ("3.4.23", 1, 0, None),
+    ("3.4.23", 2, 0, None),
+    ("3.5.29", 4, 0, None),
+    ("3.5.30", 4, 1, None),
+    ("3.6.10", 3, 0, None),
+    ("3.6.11", 5, 1, None),
+    ("3.6.16", 1, 0, None),
+    ("3.7.3", 1, 0, None),
+    ("3.7.3", 2, 0, None),
+    ("3.7.3", 5, 0, None),
+    ("3.7.3", 3, 0, None),
+    ("3.5.35", 3, 0, Some(Replaces::Lost)),
+    ("3.7.3", 5, 0, Some(Replaces::Lost)),
+    ("3.6.16", 5, 1, Some(Replaces::Lost)),
+    ("3.5.35", 3, 0, Some(Replaces::Running)),
+    ("3.7.3", 5, 0, Some(Replaces::Running)),
+    ("3.7.3", 1, 0, Some(Replaces::Running)),
 ];
 
 #[test]
@@ -51,12 +50,12 @@ fn nobody_is_harmed_whoever_meddles_under_newer_rules() {
 
 #[test]
 fn nobody_is_harmed_whoever_meddles_under_the_newest_rules() {
-    meddle_with(9..12);
+    meddle_with(9..13);
 }
 
 #[test]
-fn nobody_is_harmed_whoever_meddles_with_a_copy_or_a_replacement() {
-    meddle_with(12..CLUSTERS.len());
+fn nobody_is_harmed_whoever_meddles_with_a_replacement() {
+    meddle_with(13..CLUSTERS.len());
 }
 
 /// Checks that every run in these `CLUSTERS` comes to its end, and harms nobody.
@@ -64,9 +63,9 @@ fn nobody_is_harmed_whoever_meddles_with_a_copy_or_a_replacement() {
 fn meddle_with(clusters: Range<usize>) {
     let mut schedules = Vec::new();
     for at in clusters {
-        let (version, voters, down, seeded, replaces) = CLUSTERS[at];
+        let (version, voters, down, replaces) = CLUSTERS[at];
         for busy in [true, false] {
-            let of = |actor, call, dies| Rude { version, voters, down, busy, seeded, replaces, actor, call, dies };
+            let of = |actor, call, dies| Rude { version, voters, down, busy, replaces, actor, call, dies };
             let calls = of(Actor::AddsALearner, u64::MAX, None).calls().expect("it joins where nobody meddles");
             for actor in Actor::ALL {
                 // The first two clusters are tested at every call; the others share the calls among them.

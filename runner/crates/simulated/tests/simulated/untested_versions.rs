@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use runner_core::event::EventKind;
-use runner_core::pipeline::{Operation, Purpose, Replaced, Seed};
+use runner_core::pipeline::{Operation, Purpose, Replaced};
 use runner_core::terms::Outcome;
 use runner_simulated::Faults;
 use runner_simulated::world::{World, virtually};
@@ -45,9 +45,6 @@ fn the_watcher_warns_once_and_promotes() {
 }
 
 #[test]
-fn a_join_works_only_without_a_copy() {
-    for (seed, outcome) in [(Seed::Auto, Outcome::Joined), (Seed::Always, Outcome::CheckRefused)] {
-        let world = World::of("3.8.0", 3, Faults::none()).seeded(seed);
-        assert_eq!(virtually(world.run(Operation::Join)).outcome, outcome);
-    }
+fn a_join_works() {
+    assert_eq!(virtually(World::of("3.8.0", 3, Faults::none()).run(Operation::Join)).outcome, Outcome::Joined);
 }

@@ -28,7 +28,7 @@ fn etcdutl_flag() -> String {
 #[tokio::test]
 async fn a_lost_members_alarm_is_disarmed_and_an_own_one_is_reported() {
     let mut stage = Stage::set(1, &newest(), Tls::Off).await;
-    stage.joined_with(&["--seed=never"]).await.expect_code(0);
+    stage.joined_with(&[]).await.expect_code(0);
     let node = &stage.node;
     let mut client = node.client().await;
     change_space_alarm(node, AlarmAction::Activate).await;
@@ -111,7 +111,7 @@ async fn an_empty_cluster_on_an_old_node_does_not_count_as_the_recovered_one() {
 #[ignore = "cargo xtask test --full"]
 async fn a_missing_or_wrong_login_is_found_before_the_exchange() {
     let mut stage = Stage::set_for_logins(&newest()).await;
-    stage.joined_with(&["--seed=never", &format!("--etcd-arg={CHEAP_LOGIN_FLAG}")]).await.expect_code(0);
+    stage.joined_with(&[&format!("--etcd-arg={CHEAP_LOGIN_FLAG}")]).await.expect_code(0);
     let mut auth = stage.node.client().await.auth_client();
     auth.user_add("root", "right", None).await.unwrap();
     auth.user_grant_role("root", "root").await.unwrap();
@@ -178,7 +178,7 @@ async fn an_etcdctl_beside_etcd_restores_if_there_is_no_etcdutl() {
 #[ignore = "cargo xtask test --full"]
 async fn entries_that_etcd_discards_are_reported() {
     let mut stage = Stage::set(1, &newest(), Tls::Off).await;
-    stage.joined_with(&["--seed=never"]).await.expect_code(0);
+    stage.joined_with(&[]).await.expect_code(0);
     let mut client = stage.node.client().await;
     let id = client.status().await.unwrap().header().unwrap().member_id();
     stage.cluster.client().await.move_leader(id).await.unwrap();

@@ -39,7 +39,7 @@ fn send_signal(watcher: &Spawned, signal: Signal) {
 
 async fn join_standby(scratch: &Scratch, member: &Node) -> Node {
     let standby = Node::plan(scratch, "standby", &newest(), Tls::Off);
-    run(standby.join(&[member.client_url()]), &["--seed=never", "--standby"]).await.expect_code(0);
+    run(standby.join(&[member.client_url()]), &["--standby"]).await.expect_code(0);
     standby
 }
 
@@ -158,9 +158,9 @@ async fn a_watcher_follows_a_replacement_of_the_only_voter() {
     run(passing.command("leave"), &["--yes"]).await.expect_code(0);
     await_gauge(&address, "voters", 1).await;
 
-    run(b.joining("replace", &[a.client_url()]), &["a", "--yes", "--seed=never"]).await.expect_code(0);
+    run(b.joining("replace", &[a.client_url()]), &["a", "--yes"]).await.expect_code(0);
     let standby = Node::plan(&scratch, "c", &newest(), Tls::Off);
-    run(standby.join(&[b.client_url()]), &["--seed=never", "--standby"]).await.expect_code(0);
+    run(standby.join(&[b.client_url()]), &["--standby"]).await.expect_code(0);
     let has_two_voters = async || {
         let list = b.client().await.member_list().await.unwrap();
         (list.members().iter().filter(|member| !member.is_learner()).count() == 2)

@@ -111,7 +111,7 @@ async fn a_source_is_spared_although_it_has_grown_since_the_snapshot() {
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     let [b, c] = ["b", "c"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
     for node in [&b, &c] {
-        run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+        run(node.join(&[a.client_url()]), &[]).await.expect_code(0);
     }
     kill(&c).await;
     let [copy] = found(&scratch, ["copy"]).await;
@@ -186,7 +186,7 @@ async fn a_dropped_member_is_not_called_by_the_name_of_its_successor() {
     run(b.command("leave"), &["--yes"]).await.expect_code(0);
     let elsewhere = Scratch::new();
     let successor = Node::plan(&elsewhere, "b", &newest(), Tls::Off);
-    run(successor.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(successor.join(&[a.client_url()]), &[]).await.expect_code(0);
 
     let advice = restore(&copy, &snapshot, &["--ignore-member=a", "--ignore-member=b"]).await.expect_code(0).stderr;
     assert!(advice.lines().any(|line| line.contains("Removed:") && line.contains(&b.peer_url())), "{advice}");

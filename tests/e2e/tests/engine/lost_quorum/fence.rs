@@ -211,7 +211,7 @@ async fn a_restore_on_a_reinstalled_node_stops_the_old_members() {
         let token: &[&str] = if has_history { &[] } else { &["--etcd-arg=--initial-cluster-token=etcd-cluster"] };
         run(a.init(), token).await.expect_code(0);
         for node in [&b, &c] {
-            run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+            run(node.join(&[a.client_url()]), &[]).await.expect_code(0);
         }
         if !has_history {
             a.client().await.delete("/runner.dev/", Some(DeleteOptions::new().with_prefix())).await.unwrap();
@@ -269,7 +269,7 @@ async fn a_pair_that_was_only_cut_off_stops_and_status_leads_back_to_its_writes(
     let (kept, revision) = read_all(&a).await;
     assert!(kept == keys && revision > seen && read_ids(&a).await.2 > term, "{revision} after {seen}");
     run(b.command("leave"), &["--after-recovery", "--endpoints", &a.client_url()]).await.expect_code(0);
-    run(c.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(c.join(&[a.client_url()]), &[]).await.expect_code(0);
     run(c.command("status"), &["--check"]).await.expect_code(0);
 }
 
@@ -370,7 +370,7 @@ async fn the_way_back_remembers_the_given_up_members_that_were_off() {
         serde_json::from_str(&recover_with_bump(&c, &["--output=json"]).await.stdout).unwrap();
     let later = ["d", "e"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
     for node in &later {
-        run(node.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+        run(node.join(&[c.client_url()]), &[]).await.expect_code(0);
     }
     drop(pair);
     let give_up = ["--yes", "--give-up-recovery", recovered["run"].as_str().unwrap()];

@@ -37,7 +37,7 @@ async fn a_start_asks_old_members_that_only_the_endpoints_named() {
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     let [b, c] = ["b", "c"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
     for node in [&b, &c] {
-        run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+        run(node.join(&[a.client_url()]), &[]).await.expect_code(0);
     }
     for node in [&a, &b, &c] {
         kill(node).await;
@@ -81,12 +81,12 @@ async fn an_old_cluster_with_only_new_ids_is_not_passed_over() {
     let [new] = found(&scratch, ["new"]).await;
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     let b = Node::plan(&scratch, "b", &newest(), Tls::Off);
-    run(b.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(b.join(&[a.client_url()]), &[]).await.expect_code(0);
     run(a.command("leave"), &["--yes"]).await.expect_code(0);
     kill(&b).await;
     restore(&new, &snapshot, &["--endpoints", &b.client_url()]).await.expect_code(0);
     let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
-    run(later.join(&[new.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(later.join(&[new.client_url()]), &[]).await.expect_code(0);
     run(b.command("start"), &[]).await.expect_code(0);
 
     let status = run(new.command("status"), &[]).await.stdout;

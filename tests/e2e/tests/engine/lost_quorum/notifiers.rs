@@ -56,7 +56,7 @@ async fn a_notifier_that_reads_the_history_reports_a_policy_a_removal_a_lost_vot
 
     run(c.command("leave"), &["--yes"]).await.expect_code(0);
     let learner = Node::plan(&scratch, "learner", &a.binary, a.tls);
-    run(learner.join(&[a.client_url()]), &["--seed=never", "--standby"]).await.expect_code(0);
+    run(learner.join(&[a.client_url()]), &["--standby"]).await.expect_code(0);
     run(make_command(&["remove", "learner", "--yes"]), &[]).await.expect_code(0);
     expect_news("run-finished after join join policy remove join").await;
 

@@ -36,7 +36,7 @@ async fn every_node_warns_until_too_few_old_members_are_left() {
     kill(&b).await;
     let recovered: Value = serde_json::from_str(&recover_with_bump(&c, &["--output=json"]).await.stdout).unwrap();
     let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
-    run(later.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(later.join(&[c.client_url()]), &[]).await.expect_code(0);
     for node in [&c, &later] {
         assert_eq!(list_codes(node).await, ["old-members-left"]);
     }
@@ -69,7 +69,7 @@ async fn a_new_member_takes_the_old_one_at_its_address_off_the_list_for_good() {
     kill(&b).await;
     recover_with_bump(&c, &[]).await;
     fs::remove_dir_all(a.data_dir.parent().unwrap()).unwrap();
-    run(a.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(a.join(&[c.client_url()]), &[]).await.expect_code(0);
 
     let list = a.client().await.member_list().await.unwrap();
     let id = list.members().iter().find(|member| member.name() == "a").unwrap().id();
@@ -105,7 +105,7 @@ async fn a_watcher_survives_the_recovery_and_reports_an_old_pair_without_a_fence
     await_gauge(&address, "voters", 1).await;
     await_gauge(&address, "old_members", 2).await;
     let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
-    run(later.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(later.join(&[c.client_url()]), &[]).await.expect_code(0);
 
     // While etcd replays its log, it dials even a peer that it has removed.
     let recovered = Off::switch(&c).await;
@@ -182,7 +182,7 @@ async fn an_old_node_does_not_take_a_recovered_cluster_without_a_quorum_for_its_
     kill(&b).await;
     recover_with_bump(&c, &[]).await;
     let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
-    run(later.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(later.join(&[c.client_url()]), &[]).await.expect_code(0);
     kill(&later).await;
 
     let file = scratch.join("old.db");
@@ -248,7 +248,7 @@ async fn data_that_no_client_has_changed_since_a_restore_is_not_newer() {
     }
     // A join writes only runner's own keys.
     let b = Node::plan(&scratch, "b", &newest(), Tls::Off);
-    run(b.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(b.join(&[a.client_url()]), &[]).await.expect_code(0);
     kill(&a).await;
     kill(&b).await;
     restore(&a, &snapshot, &[]).await.expect_code(0);

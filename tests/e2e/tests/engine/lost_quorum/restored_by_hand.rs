@@ -114,7 +114,7 @@ async fn a_stopped_member_counts_for_the_cluster_whose_data_it_has() {
     run(a.command("start"), &[]).await.expect_code(0);
     for name in ["d", "e"] {
         let node = Node::plan(&scratch, name, &newest(), Tls::Off);
-        run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+        run(node.join(&[a.client_url()]), &[]).await.expect_code(0);
     }
     kill(&a).await;
     run(b.command("start"), &["--start-timeout=1s"]).await.expect_code(0);
@@ -358,7 +358,7 @@ async fn a_member_that_lacks_the_client_urls_of_the_others_is_no_restore() {
     let early_snapshots = "--etcd-arg=--snapshot-count=10";
     run(a.init(), &[early_snapshots]).await.expect_code(0);
     for node in [&b, &c] {
-        run(node.join(&[a.client_url()]), &["--seed=never", early_snapshots]).await.expect_code(0);
+        run(node.join(&[a.client_url()]), &[early_snapshots]).await.expect_code(0);
     }
 
     install("3.6.");
@@ -413,7 +413,7 @@ async fn a_booted_restore_that_repeats_the_ids_does_not_start_beside_one_old_mem
     run(a.command("start"), &[]).await.expect_code(0);
     let [b, c] = ["b", "c"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
     for node in [&b, &c] {
-        run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+        run(node.join(&[a.client_url()]), &[]).await.expect_code(0);
     }
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     kill(&b).await;
@@ -454,7 +454,7 @@ async fn start_says_when_it_cannot_rule_out_a_recovered_cluster() {
     // This is etcd's default token, which kubeadm's clusters have.
     run(a.init(), &["--etcd-arg=--initial-cluster-token=etcd-cluster"]).await.expect_code(0);
     for node in [&b, &c] {
-        run(node.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+        run(node.join(&[a.client_url()]), &[]).await.expect_code(0);
     }
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     for node in [&c, &b] {

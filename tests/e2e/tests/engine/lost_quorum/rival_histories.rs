@@ -69,7 +69,7 @@ async fn a_survivor_that_has_missed_a_join_hides_no_write_of_the_late_member() {
     write_keys(&stale, "before", 1).await;
     end(&stale.data_dir, Signal::TERM).await.unwrap();
     let late = Node::plan(&scratch, "late", &newest(), Tls::Off);
-    run(late.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(late.join(&[a.client_url()]), &[]).await.expect_code(0);
     write_keys(&late, "after", 1).await;
     for node in [&late, &a, &b, &c] {
         end(&node.data_dir, Signal::TERM).await.unwrap();

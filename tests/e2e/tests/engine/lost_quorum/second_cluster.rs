@@ -94,7 +94,7 @@ async fn a_recovered_cluster_is_seen_without_its_quorum_and_without_a_journal() 
     stop(&a).await;
     recover_with_new_ids(&b).await;
     let c = Node::plan(&scratch, "c", &newest(), Tls::Off);
-    run(c.join(&[b.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(c.join(&[b.client_url()]), &[]).await.expect_code(0);
     kill(&c).await;
 
     assert_not_started(&a, Code::OtherClusterRuns).await;
@@ -109,7 +109,7 @@ async fn a_member_that_is_newer_than_the_restored_snapshot_is_not_started() {
     let [a] = found(&scratch, ["a"]).await;
     let snapshot = save_snapshot(&scratch, &a, "snapshot.db").await;
     let b = Node::plan(&scratch, "b", &newest(), Tls::Off);
-    run(b.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(b.join(&[a.client_url()]), &[]).await.expect_code(0);
     write_keys(&b, "later", 1).await;
     stop(&b).await;
     restore(&a, &snapshot, &["--ignore-newer"]).await.expect_code(0);
@@ -226,7 +226,7 @@ async fn the_record_says_which_cluster_is_the_recovered_one_while_its_first_node
     recover_with_new_ids(&c).await;
     let [d, e] = ["d", "e"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
     for node in [&d, &e] {
-        run(node.join(&[c.client_url()]), &["--seed=never"]).await.expect_code(0);
+        run(node.join(&[c.client_url()]), &[]).await.expect_code(0);
     }
     kill(&c).await;
     let _booted = pair.each_ref().map(Off::boot);

@@ -23,7 +23,7 @@ pub(super) async fn found_with<const COUNT: usize>(
     let nodes = names.map(|name| Node::plan(scratch, name, etcd, Tls::Off));
     run(nodes[0].init(), &[]).await.expect_code(0);
     for node in &nodes[1..] {
-        run(node.join(&[nodes[0].client_url()]), &["--seed=never"]).await.expect_code(0);
+        run(node.join(&[nodes[0].client_url()]), &[]).await.expect_code(0);
     }
     nodes
 }
@@ -33,7 +33,7 @@ async fn join_two_to_two() -> (Stage, Node) {
     let stage = Stage::set(2, &newest(), Tls::Off).await;
     let second = stage.another("second");
     for node in [&stage.node, &second] {
-        run(node.join(&stage.cluster.endpoints()), &["--seed=never"]).await.expect_code(0);
+        run(node.join(&stage.cluster.endpoints()), &[]).await.expect_code(0);
     }
     (stage, second)
 }
@@ -185,9 +185,9 @@ async fn a_recovery_in_progress_is_seen_from_another_node() {
 #[ignore = "cargo xtask test --full"]
 async fn a_standby_that_names_its_dead_leader_is_no_quorum() {
     let mut stage = Stage::set(1, &newest(), Tls::Off).await;
-    stage.joined_with(&["--seed=never"]).await.expect_code(0);
+    stage.joined_with(&[]).await.expect_code(0);
     let standby = stage.another("standby");
-    run(standby.join(&stage.cluster.endpoints()), &["--standby", "--seed=never"]).await.expect_code(0);
+    run(standby.join(&stage.cluster.endpoints()), &["--standby"]).await.expect_code(0);
     stage.cluster.make_leader(0).await;
     stage.node.client().await.get("any", None).await.unwrap();
     stage.cluster.kill(0);
@@ -237,7 +237,7 @@ async fn of_two_restores_at_once_exactly_one_proceeds() {
 #[ignore = "cargo xtask test --full"]
 async fn a_frozen_member_refuses_until_it_is_named() {
     let mut stage = Stage::set(3, &newest(), Tls::Off).await;
-    stage.joined_with(&["--seed=never"]).await.expect_code(0);
+    stage.joined_with(&[]).await.expect_code(0);
     stage.cluster.pause(0);
     stage.cluster.kill(1);
     stage.cluster.kill(2);

@@ -28,7 +28,7 @@ async fn recover_after_missed_replacements(scratch: &Scratch, flag: &str) -> [No
     let [d, e, f] = ["d", "e", "f"].map(|name| Node::plan(scratch, name, &newest(), Tls::Off));
     end(&stale.data_dir, Signal::TERM).await.unwrap();
     for (old, new, staying) in [("stale", &d, &b), ("b", &e, &d), ("c", &f, &d)] {
-        run(new.joining("replace", &[staying.client_url()]), &[old, "--yes", "--seed=never"]).await.expect_code(0);
+        run(new.joining("replace", &[staying.client_url()]), &[old, "--yes"]).await.expect_code(0);
     }
     write_keys(&f, "acknowledged", 1).await;
     for node in [&f, &e, &d] {
@@ -117,7 +117,7 @@ async fn members_that_were_removed_before_or_after_a_recovery_leave_without_a_fl
         leave_after_recovery(&earlier, &a, &[]).await.expect_code(0);
 
         let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
-        run(later.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+        run(later.join(&[a.client_url()]), &[]).await.expect_code(0);
         write_keys(&later, "after", 1).await;
         remove("later").await;
         run(later.command("leave"), &[]).await.expect_code(0);
@@ -132,7 +132,7 @@ async fn a_removed_member_with_a_damaged_database_is_not_told_to_stop_the_only_c
     kill(&b).await;
     recover(&a, &["--yes", KEEP_IDS]).await.expect_code(0);
     let later = Node::plan(&scratch, "later", &newest(), Tls::Off);
-    run(later.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(later.join(&[a.client_url()]), &[]).await.expect_code(0);
     run(a.command("remove"), &["later", "--yes"]).await.expect_code(0);
 
     fs::write(scratch.join("damaged"), vec![1; 65_536]).unwrap();

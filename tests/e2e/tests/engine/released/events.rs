@@ -101,19 +101,15 @@ pub(super) async fn take_snapshots() -> Vec<(&'static str, Value)> {
     let mut runs = vec![
         ("check", site.run("check", &[]).await),
         ("refused", site.spawn("join", &["--etcd-arg=--quota-backend-bytes=1"]).finish(SOON).await),
-        ("standby", site.run("join", &["--standby", "--seed=never"]).await),
+        ("standby", site.run("join", &["--standby"]).await),
         ("promote", site.run("promote", &["new"]).await),
         ("remove", site.run("remove", &["new", "--yes"]).await),
     ];
-    for (name, subcommand, args) in [
-        ("join", "join", &["--seed=never"][..]),
-        ("copy", "join", &["--seed=always"]),
-        ("replace", "replace", &["m1", "--yes", "--seed=never"]),
-    ] {
+    for (name, subcommand, args) in [("join", "join", &[][..]), ("replace", "replace", &["m1", "--yes"])] {
         runs.push((name, Site::start("process").await.run(subcommand, args).await));
     }
     let site = Site::start("process").await;
-    site.run("join", &["--seed=never"]).await;
+    site.run("join", &[]).await;
     runs.push(("leave", site.run("leave", &["--yes"]).await));
     for subcommand in ["resume", "rollback"] {
         let site = Site::start("process").await;
@@ -142,7 +138,7 @@ async fn each_operation_keeps_its_events() {
 #[tokio::test]
 async fn a_run_record_keeps_its_fields() {
     let site = Site::start("process").await;
-    site.run("join", &["--seed=always"]).await;
+    site.run("join", &[]).await;
     let today = site.stage.node.records().remove(0);
     RECORD.assert_accepts(&today);
 

@@ -37,7 +37,6 @@ fn every_journal_opens_wherever_it_is_cut() {
                 ("replace-intended", state.replace_intended),
                 ("add-intended", state.before.is_some()),
                 ("added", state.added.is_some()),
-                ("seeded", state.seeded.is_some()),
                 ("start-intended", state.start_intended),
                 ("promote-intended", state.promote_intended),
                 ("promoted", state.promoted),
@@ -91,6 +90,7 @@ async fn a_join_that_was_killed_during_its_copy_is_resumed_or_undone() {
             }
 
             site.run(subcommand, &[]).await;
+            assert!(!site.stage.node.data_dir.join("member.copy").exists());
             match subcommand {
                 "resume" => site.stage.assert_joined().await,
                 _ => site.stage.assert_baseline().await,

@@ -2,7 +2,6 @@
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use flate2::read::GzDecoder;
 use runner_harness::released::{SiteValues, copy_into, list, read, release_folder, write_private};
@@ -102,8 +101,7 @@ async fn plugins() {
 
 #[tokio::test]
 #[ignore = "tests/released/record.sh"]
-async fn copies_and_replacements() {
-    record_run("copy", "process", "join", &["--seed=always"]).await;
+async fn standbys_and_replacements() {
     record_run("standby", "process", "join", &["--standby"]).await;
     record_run("replace", "process", "replace", &["m1", "--yes"]).await;
 
@@ -230,7 +228,7 @@ async fn large_settings() {
     let names: Vec<_> = (0..3000).map(|number| format!("node-{number:04}")).chain(["new".to_owned()]).collect();
     let rules = "package etcd\nreject contains \"unknown node\" if not input.candidate.name in data.names";
     let settings = serde_json::json!({ "modules": [rules], "data": { "names": names } });
-    site.run("join", &["--seed=never", "--plugins=builtin:rego", &format!("--plugin-settings=rego={settings}")]).await;
+    site.run("join", &["--plugins=builtin:rego", &format!("--plugin-settings=rego={settings}")]).await;
     save_run(&site, "large-settings", site.values().await);
     // A recording has the settings once more, and another run has pinned its format.
     fs::remove_file(release_folder().join("runs/large-settings/decisions.jsonl")).unwrap();
@@ -252,21 +250,4 @@ async fn bundles() {
 #[ignore = "tests/released/record.sh"]
 async fn signed_policy() {
     publish_and_apply(&release_folder().join("signed-policy")).await;
-}
-
-#[tokio::test]
-#[ignore = "tests/released/record.sh"]
-async fn killed_copy() {
-    let site = Site::start("process").await;
-    site.stage.cluster.fill(8).await;
-    let mut join = site.spawn("join", &["--seed=always", "--copy-rate=64Ki"]);
-    join.event("copy-progress", "", SOON).await;
-    join.kill();
-
-    let folder = release_folder().join("killed-copy");
-    copy_into(&site.path("state/new/journal"), &folder);
-    write_private(&folder.join("site.json"), format!("{:#}\n", serde_json::json!(site.values().await)));
-    let mut find = Command::new("find");
-    let listed = find.args([".", "-mindepth", "1", "-printf", "%y %P\\n"]).current_dir(&site.stage.node.data_dir).output();
-    write_private(&folder.join("data-dir.txt"), listed.unwrap().stdout);
 }

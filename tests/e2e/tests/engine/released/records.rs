@@ -30,7 +30,7 @@ spec:
 pub(super) async fn make_changes(site: &Site) -> Vec<(&'static str, PathBuf)> {
     let policy = site.stage.cluster.scratch.write("frozen.yaml", REFUSING_POLICY);
     let (label, policy) = ("--label=ticket=OPS-7", format!("--policy={}", policy.display()));
-    site.run("join", &["--standby", "--seed=never", label]).await;
+    site.run("join", &["--standby", label]).await;
     site.run("promote", &["new", label]).await;
     site.run("remove", &["new", "--yes", label, &policy, "--override-policy=the disk is failing"]).await;
 

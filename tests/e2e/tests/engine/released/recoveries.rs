@@ -19,7 +19,7 @@ pub(super) const STATE_FOLDER: &str = "state/new";
 /// Starts a site whose node has joined, and then has lost the other voter.
 pub(super) async fn lose_quorum(launcher: &'static str) -> Site {
     let mut site = Site::start(launcher).await;
-    site.run("join", &["--seed=never"]).await;
+    site.run("join", &[]).await;
     site.stage.assert_joined().await;
     site.remember_values().await;
     site.stage.cluster.kill(0);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use boon::{Compiler, SchemaIndex, Schemas};
 use runner_core::cluster::oracle::{Answer, Forecast, Tolerance};
 use runner_core::cluster::{MemberId, Reason};
-use runner_core::event::{CopyProgress, Event, EventKind, EventSink, Progress, Usage};
+use runner_core::event::{Event, EventKind, EventSink, Progress, Usage};
 use runner_core::terms::{LogLevel, Outcome, RunKind, Severity, Step, VerdictKind, Word};
 use runner_harness::released::{list, read, releases};
 use runner_report::{Json, RunRecord};
@@ -118,7 +118,6 @@ fn every_kind() -> Vec<EventKind> {
             tolerance: Tolerance { now: Some(1), after: Some(1), newcomer_dead: None },
         }),
         EventKind::Waiting { step, reason: text(), left: eta },
-        EventKind::CopyProgress(CopyProgress { from: text(), bytes: 1, bytes_total: 2, rate: 0.5, eta }),
         EventKind::MemberAdded { id: MemberId(255) },
         EventKind::SyncProgress(Progress {
             leader_index: 9,
@@ -130,7 +129,6 @@ fn every_kind() -> Vec<EventKind> {
             snapshot: true,
             eta,
         }),
-        EventKind::DataCompared { with: text(), revision: 9, duration },
         EventKind::PluginCompiling { plugin: text(), bytes: 7 },
         EventKind::PluginLoaded { plugin: text(), roles: vec![text()], digest: text(), notes: vec![text()] },
         EventKind::PluginLog { plugin: text(), level: LogLevel::Warn, message: text() },
@@ -158,18 +156,16 @@ fn position(kind: &EventKind) -> usize {
         EventKind::Finding { .. } => 4,
         EventKind::Forecast(_) => 5,
         EventKind::Waiting { .. } => 6,
-        EventKind::CopyProgress(_) => 7,
-        EventKind::MemberAdded { .. } => 8,
-        EventKind::SyncProgress(_) => 9,
-        EventKind::DataCompared { .. } => 10,
-        EventKind::PluginCompiling { .. } => 11,
-        EventKind::PluginLoaded { .. } => 12,
-        EventKind::PluginLog { .. } => 13,
-        EventKind::PluginVerdict { .. } => 14,
-        EventKind::Undoing { .. } => 15,
-        EventKind::Undone { .. } => 16,
-        EventKind::UndoFailed { .. } => 17,
-        EventKind::RunFinished { .. } => 18,
+        EventKind::MemberAdded { .. } => 7,
+        EventKind::SyncProgress(_) => 8,
+        EventKind::PluginCompiling { .. } => 9,
+        EventKind::PluginLoaded { .. } => 10,
+        EventKind::PluginLog { .. } => 11,
+        EventKind::PluginVerdict { .. } => 12,
+        EventKind::Undoing { .. } => 13,
+        EventKind::Undone { .. } => 14,
+        EventKind::UndoFailed { .. } => 15,
+        EventKind::RunFinished { .. } => 16,
     }
 }
 

@@ -48,7 +48,7 @@ pub(super) async fn fill_cluster(release: &Path) -> BTreeMap<&'static str, Strin
     let old_nodes = ["left", "cleaned"].map(|name| stage.another(name));
     for joiner in [node].into_iter().chain(&old_nodes) {
         let mut join = joiner.join(&stage.cluster.endpoints());
-        join.args(["--seed=never", "--label=ticket=OPS-7"]);
+        join.args(["--label=ticket=OPS-7"]);
         Spawned::start(join).finish(SOON).await.expect_code(0);
     }
     run(node, endpoint, &["remove", "m1", "--yes", "--override-policy=the disk is failing"]).await.expect_code(0);

@@ -112,9 +112,7 @@ async fn a_join_refuses_while_a_former_members_unit_keeps_restarting() {
     fs::remove_dir_all(&first.node.data_dir).unwrap();
     first.power_on();
 
-    let mut join = first.join(&second);
-    join.args(["--seed", "always"]);
-    assert_says(&run(join, 10).await, "run `runner leave");
+    assert_says(&run(first.join(&second), 10).await, "run `runner leave");
     assert!(!first.node.data_dir.exists());
     assert!(first.flags().contains("existing"));
 

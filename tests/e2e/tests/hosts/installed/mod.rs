@@ -3,7 +3,6 @@
 #[cfg(target_arch = "x86_64")]
 mod faults;
 mod founding;
-mod large_copy;
 mod leave;
 mod lost_starter;
 mod machine;

@@ -2,7 +2,7 @@
 
 use runner_harness::{Stage, Tls, newest};
 
-use super::machine::{Kind, Machine, assert_says, run};
+use super::machine::{Kind, Machine, run};
 
 /// With a copy that lists the old member, etcd would ask its own peer port for that member's hash.
 #[tokio::test]
@@ -14,9 +14,8 @@ async fn a_pod_at_the_same_address_does_not_wait_for_itself() {
     let machine = Machine::new(&stage.cluster.scratch, stage.node.clone(), Kind::Pod);
 
     let mut replace = machine.with_launcher(stage.node.joining("replace", &stage.cluster.endpoints()));
-    replace.args(["m3", "--yes", "--copy-rate=1Gi"]);
+    replace.args(["m3", "--yes"]);
     let replaced = run(replace, 0).await;
     assert!(!machine.log().contains("failed hash kv request"), "{}", replaced.stderr);
-    assert_says(&replaced, "a copy would list m3 at this node's address");
     assert!(!replaced.stderr.contains("runner leave"), "that would remove the new member: {}", replaced.stderr);
 }

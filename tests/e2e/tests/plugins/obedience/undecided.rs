@@ -132,7 +132,7 @@ async fn a_window_starts_again_when_the_learner_restarts() {
 #[ignore = "cargo xtask test --full"]
 async fn a_watchers_first_try_outlasts_a_long_window() {
     let stage = Stage::set(1, &newest(), Tls::Off).await;
-    let policy = write_entry(&stage, &approve_blindly("40s"));
+    let policy = write_entry(&stage, &approve_blindly("40s").replace(".value", ".rate"));
     run(&stage, None, &["join", "--standby"]).await.expect_code(0);
 
     let mut watcher = start(&stage, Some(&policy), &["watch", "new"]);

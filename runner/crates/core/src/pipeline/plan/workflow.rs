@@ -7,7 +7,6 @@ use super::{JoinPlan, Purpose, Replaced};
 use crate::change::{ChangeKind, InitiatorKind};
 use crate::cluster::{Member, MemberView};
 use crate::pipeline::Failure;
-use crate::terms::Seed;
 
 /// The operation that a plan asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,7 +106,7 @@ impl Workflow {
     }
 
     /// Whether this is the join of a member in this role.
-    pub fn is_join_as(&self, wanted: Role) -> bool {
+    pub(crate) fn is_join_as(&self, wanted: Role) -> bool {
         matches!(self, Self::Join { role, .. } if *role == wanted)
     }
 
@@ -189,7 +188,6 @@ pub fn plan_promotion(base: JoinPlan, learner: &MemberView, lost_voter: Option<M
         peer_urls: learner.member.peer_urls.clone(),
         client_urls,
         purpose: Purpose::Promotion,
-        seed: Seed::Never,
         most_voters: initiator.max_voters(),
         replaces: lost_voter.map(|member| Replaced { member, first: true }),
         ..base

@@ -7,7 +7,23 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::Problem;
-use crate::pipeline::{Source, Tell};
+use crate::cluster::MemberId;
+
+/// A member whose database is copied.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Source {
+    /// Its id.
+    pub id: MemberId,
+    /// Its name.
+    pub name: String,
+    /// The endpoint at which it answers.
+    pub endpoint: String,
+    /// The size of its database in bytes, as it last reported it.
+    pub db_size: u64,
+}
+
+/// Receives the progress of a copy: how many bytes have arrived, and how many there are in all.
+pub type Tell<'a> = &'a (dyn Fn(u64, u64) + Send + Sync);
 
 /// Keeps backups of the cluster's database.
 #[async_trait]

@@ -45,9 +45,6 @@ pub struct MemberSpec {
     /// Whether it has run before, so that its data is needed: a member must never start again without its log.
     #[serde(default)]
     pub started: bool,
-    /// Whether it starts with a copy of another member's data: see [`Launcher::etcd_compares`].
-    #[serde(default)]
-    pub seeded: bool,
 }
 
 /// The result of [`Launcher::start`].
@@ -138,12 +135,6 @@ pub enum Running {
 /// nothing more. A call that was cancelled halfway, because the run was interrupted, may be repeated.
 #[async_trait]
 pub trait Launcher: Send + Sync {
-    /// Whether etcd itself compares the data of a member that starts with a copy with that of every voter, at the first
-    /// start. If its flags ask for that, etcd does it at every start with existing data; each voter then reads all of
-    /// its own data, and accepts no writes meanwhile. So a launcher whose flags apply to a single start omits the flag
-    /// from this one: runner compares the data with one voter in any case.
-    fn etcd_compares(&self) -> bool;
-
     /// Checks everything that can be checked before the cluster is changed: the binary, its version, ports, files,
     /// folders. Changes nothing.
     async fn preflight(&self) -> Result<(), Problem>;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::cluster::Cluster;
 use crate::event::{Event, EventSink};
-use crate::pipeline::{Backups, JoinLock, Launcher, Platform, PolicyEngine, PolicyFeed, Seeder};
+use crate::pipeline::{Backups, JoinLock, Launcher, Platform, PolicyEngine, PolicyFeed};
 
 /// Everything outside the pipeline that a run uses.
 #[derive(Clone)]
@@ -14,9 +14,6 @@ pub struct Services {
     pub cluster: Arc<dyn Cluster>,
     /// The launcher that starts the member on this node.
     pub launcher: Arc<dyn Launcher>,
-    /// The seeder that copies another member's database for the new member. `None` if this launcher's members cannot
-    /// start with a copy.
-    pub seeder: Option<Arc<dyn Seeder>>,
     /// Where the database is backed up before the members change. `None` if no backup is wanted.
     pub backups: Option<Arc<dyn Backups>>,
     /// The lock that lets only one run join at a time.

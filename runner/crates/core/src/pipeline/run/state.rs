@@ -14,8 +14,7 @@ use crate::history::{ClusterHistory, MemberRequest};
 use crate::pipeline::monitor::Monitored;
 use crate::pipeline::notices::Notices;
 use crate::pipeline::own_status::OwnStatus;
-use crate::pipeline::seed::standstill::Standstill;
-use crate::pipeline::{Copied, DataDir, Failure, Window};
+use crate::pipeline::{DataDir, Failure, Window};
 use crate::policy_keys::StoredEntry;
 
 /// What the checks have found.
@@ -58,28 +57,6 @@ pub(in crate::pipeline) enum Due {
     Backup,
     /// A promotion plugin has made the run wait since the checks.
     Checks,
-}
-
-/// The copy of a database with which the member begins.
-#[derive(Default)]
-pub(in crate::pipeline) struct SeedState {
-    /// Whether the member begins with a copy, or `None` if the checks have not decided that.
-    pub is_chosen: Option<bool>,
-    /// The copy that this process has made and not used yet, and when it began to copy.
-    pub copy: Option<(Copied, Instant)>,
-    /// How many entries the leader keeps for members that are behind, once it was asked.
-    pub kept_entries: Option<u64>,
-    /// Why the member must be removed and added again without a copy.
-    pub failure: Option<String>,
-    /// Whether an unused copy was removed at the end of the run.
-    pub is_removed: bool,
-    /// Whether the member was seen to make progress beyond its copy.
-    pub has_moved: bool,
-    /// The member's standstill at the end of its copy, unless it moves or has a reason not to.
-    pub standstill: Option<Standstill>,
-    /// Whether the member's data was compared with another member's, or need not be. This is done
-    /// only once, because a voter answers no requests meanwhile.
-    pub is_compared: bool,
 }
 
 /// The requests to add the member.

@@ -1,16 +1,20 @@
 //! The step backup: saves the cluster's database before the members change, if the policy asks for
 //! that. An undo keeps the backup.
 
+use std::time::Duration;
+
 use async_trait::async_trait;
 use tokio::time::Instant;
 
 use super::check;
-use super::copy::LONG;
 use super::promote::approved_again;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::{Failure, backup};
 use crate::terms::Step;
+
+/// If a backup took longer than this, the cluster may have changed, and everything is checked again.
+const LONG: Duration = Duration::from_secs(5);
 
 /// The backup before a change.
 pub(in crate::pipeline) enum BackupBefore {

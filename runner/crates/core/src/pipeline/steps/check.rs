@@ -16,7 +16,6 @@ use crate::pipeline::describe::describe_change;
 use crate::pipeline::findings::Counts;
 use crate::pipeline::forced::find_forced;
 use crate::pipeline::run::Run;
-use crate::pipeline::seed::choice;
 use crate::pipeline::step::Action;
 use crate::pipeline::{
     Failure, Finding, backup, checks, data_source, departure, findings, notices, peer_ports, redundant, versions,
@@ -55,12 +54,11 @@ impl Action for Check {
         // The platform knows of the nodes, and one of them is that of a member that leaves.
         let (whole, view) = (Arc::clone(&view), run.joined_cluster(&view));
         // The input is checked first: without it the run could not go on, whatever the state of the cluster.
-        let (mut version, mut copy) = (None, None);
+        let mut version = None;
         if self.0 == CheckFor::Member {
             let ready = run.services.launcher.preflight().await;
             ready.map_err(|e| e.into_failure(Outcome::CheckRefused))?;
             backup::preflight(run, &view).await?;
-            copy = choice::choose(run, &view).await?;
             version = run.services.launcher.version();
         }
         let is_redundant = redundant::is_redundant(run, &whole).await?;
@@ -114,7 +112,6 @@ impl Action for Check {
         findings::tell_all(run, &built_in, &mut counts);
         let refused = find_refusal(Outcome::CheckRefused, "", &built_in);
         plugin_checks::conclude(run, &view, answers, refused, &mut counts).await?;
-        findings::tell_all(run, copy.as_slice(), &mut counts);
         notices::send(run, Notice::ChangeStarted);
         Ok(counts.summary(run.services.sink.count_warnings()))
     }
@@ -140,9 +137,9 @@ async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Fai
         let checked = run.services.launcher.check_former_member(adoption.member()).await;
         checked.map_err(|problem| problem.into_failure(Outcome::CheckRefused))?;
     }
-    // A member that has its data, or a copy, needs no room for it.
+    // A member that has its data needs no room for it.
     let room = match adoption {
-        Adoption::Fresh if run.seed.copy.is_none() => run.services.launcher.free_space().await,
+        Adoption::Fresh => run.services.launcher.free_space().await,
         _ => None,
     };
     let joiner = checks::Joiner {

@@ -2,12 +2,10 @@
 
 use std::sync::Arc;
 
-use super::seeded::{awaited, goes_on};
 use crate::clock;
 use crate::cluster::{Class, ClusterError, MemberId, MemberMetrics, MemberStatus, Reason, Result as ClusterResult};
-use crate::pipeline::findings::warn;
+use crate::pipeline::Sample;
 use crate::pipeline::run::Run;
-use crate::pipeline::{Failure, Sample};
 
 /// The size of the database that etcd creates at its first start: bbolt's `AllocSize`, and a few pages.
 const EMPTY_DATABASE_BYTES: u64 = (16 << 20) + (64 << 10);
@@ -32,35 +30,15 @@ impl Seen {
     }
 
     /// Returns how much of the cluster's data the learner has. etcd counts a snapshot only at its end, so the files count, too.
-    pub(super) fn count_arrived_bytes(&self, has_copy: bool) -> u64 {
-        let has_data = has_copy || self.sample.applied_index > 0;
+    pub(super) fn count_arrived_bytes(&self) -> u64 {
+        let has_data = self.sample.applied_index > 0;
         let on_disk = if has_data { self.data_size } else { self.data_size.saturating_sub(EMPTY_DATABASE_BYTES) };
         self.metrics.received_bytes.unwrap_or(0).max(on_disk)
     }
-
-    /// Checks that the learner makes progress beyond its copy. It may stand still for a while if a snapshot is on its
-    /// way or has arrived, or if there is no leader.
-    pub(super) fn moves(&self, run: &mut Run) -> Result<(), Failure> {
-        // What is committed shows first that the copy fits: on a slow disk, applying it may take seconds.
-        let own = self.candidate.as_ref().map(|c| c.raft_index.max(c.raft_applied_index));
-        let reached = own.max(self.metrics.applied_index).max(self.metrics.committed_index);
-        let sent = self.metrics.snapshots_received.is_some_and(|received| received > 0);
-        let excused =
-            sent || self.metrics.snapshot_in_flight == Some(true) || self.leader.leader != Some(self.leader.member_id);
-        let awaited = awaited(run);
-        let led = self.candidate.as_ref().is_some_and(|c| c.leader.is_some()) || self.metrics.has_leader == Some(true);
-        goes_on(run, reached, led, excused)?;
-        if awaited && run.seed.has_moved && sent {
-            let text = "the leader has sent its whole database anyway: its log did not reach back to the copy";
-            warn(run, "copy-overtaken", text);
-        }
-        Ok(())
-    }
 }
 
-/// Asks the leader and the learner for their status at the same time. With `closely`, also reads the metrics of a
-/// learner that serves clients.
-pub(super) async fn look(run: &mut Run, id: MemberId, closely: bool) -> ClusterResult<Seen> {
+/// Asks the leader and the learner for their status at the same time.
+pub(super) async fn look(run: &mut Run, id: MemberId) -> ClusterResult<Seen> {
     let endpoint = run.leader().await?;
     let cluster = Arc::clone(&run.services.cluster);
     let url = run.plan.client_urls.first().cloned().unwrap_or_default();
@@ -80,7 +58,7 @@ pub(super) async fn look(run: &mut Run, id: MemberId, closely: bool) -> ClusterR
     };
     let candidate = candidate.and_then(Result::ok).filter(|c| c.member_id == id);
     let metrics = match (&candidate, run.services.launcher.metrics_url()) {
-        (candidate, Some(url)) if closely || candidate.is_none() => cluster.metrics(&url).await.ok(),
+        (None, Some(url)) => cluster.metrics(&url).await.ok(),
         _ => None,
     };
     // If others start the learner, this may be the metrics listener of another member on this machine.
@@ -99,8 +77,8 @@ pub(super) async fn look(run: &mut Run, id: MemberId, closely: bool) -> ClusterR
 
 /// Looks at the leader and the learner like [`look`]. Fails only if a retry cannot help, and returns `None` after any
 /// other error.
-pub(super) async fn look_again(run: &mut Run, id: MemberId, closely: bool) -> Result<Option<Seen>, ClusterError> {
-    match look(run, id, closely).await {
+pub(super) async fn look_again(run: &mut Run, id: MemberId) -> Result<Option<Seen>, ClusterError> {
+    match look(run, id).await {
         Ok(seen) => Ok(Some(seen)),
         Err(error) if error.class() == Class::Fatal => Err(error),
         Err(_) => Ok(None),

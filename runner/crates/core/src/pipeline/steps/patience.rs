@@ -5,8 +5,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::look::Seen;
-use super::start_member::LOADED_AT_LEAST;
 use crate::pipeline::JoinPlan;
+
+/// The lowest rate at which etcd loads its database, in bytes per second: a fifth of what was measured for 1 GB in
+/// 1 KiB values on two busy cores, including the comparison with other members.
+const LOADED_AT_LEAST: u64 = 20_000_000;
 
 /// The time in which a learner must catch up, before the time for the size of its database is added.
 const BUDGET_BASE: Duration = Duration::from_secs(10 * 60);

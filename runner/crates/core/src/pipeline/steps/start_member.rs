@@ -1,7 +1,6 @@
 //! The step start-member: starts the member's etcd, and waits until it has published itself in the member list.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::FutureExt;
@@ -9,9 +8,6 @@ use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::add_learner::removed_by_other;
-use super::copy;
-use super::look::look_again;
-use super::seeded::{awaited, goes_on};
 use crate::Problem;
 use crate::cluster::{Cluster, Member, MemberList};
 use crate::pipeline::adoption::Adoption;
@@ -19,14 +15,10 @@ use crate::pipeline::backoff::Backoff;
 use crate::pipeline::journal::Record;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
-use crate::pipeline::{DataDir, Discard, Failure, Guarded, Identity, MemberSpec, Running};
+use crate::pipeline::{DataDir, Discard, Failure, Guarded, MemberSpec, Running};
 use crate::runner;
 use crate::serving::choose_retry_delay;
 use crate::terms::{Outcome, Step};
-
-/// The lowest rate at which etcd loads its database, in bytes per second: a fifth of what was measured for 1 GB in
-/// 1 KiB values on two busy cores, including the comparison with other members.
-pub(super) const LOADED_AT_LEAST: u64 = 20_000_000;
 
 /// Starts the member; the undo stops it and removes what it wrote.
 pub(in crate::pipeline) struct StartMember;
@@ -61,17 +53,9 @@ impl Action for StartMember {
             if !handed_over {
                 its_own_data(run, &list).await?;
                 // The list must be the one that etcd sees at its start, or it refuses with `member count is unequal`.
-                let mut spec = run.member_spec(&list, member.id);
-                let whose = Identity { cluster_id: list.cluster_id, member_id: member.id };
+                let spec = run.member_spec(&list, member.id);
                 let running = ran_before(run).await;
                 run.record(Record::StartIntended { running })?;
-                // After the record, so that the undo looks for the data that the copy becomes.
-                copy::used(run, whose).await?;
-                // This is known only now. `started`, however, had to be determined before the record, which changes it.
-                spec.seeded = run.journal.state().seeded.is_some();
-                if spec.seeded {
-                    backoff.prolong(Instant::now() + run.plan.timeouts.start + loading(run));
-                }
                 if !others_start {
                     run.member.is_first_start = !member.started();
                     start(run, &spec).await?;
@@ -107,15 +91,6 @@ impl Action for StartMember {
                     ))
                 })?;
                 continue;
-            }
-            let id = member.id;
-            if awaited(run) {
-                let cancel = run.cancel.clone();
-                let seen = cancel.run_until_cancelled(look_again(run, id, true)).await.ok_or_else(Failure::interrupted)?;
-                match seen.map_err(|error| Failure::cluster("cannot follow the learner's progress", &error))? {
-                    Some(seen) => seen.moves(run)?,
-                    None => goes_on(run, None, false, true)?,
-                }
             }
             if member.started() {
                 return Ok(format!("{} runs", member.name));
@@ -203,14 +178,6 @@ async fn serves(cluster: Arc<dyn Cluster>, url: String) {
     while cluster.status(&url).await.is_err() {
         sleep(choose_retry_delay(began)).await;
     }
-}
-
-/// Returns how long the member may take to load its database before it publishes itself. A member without data
-/// publishes itself at once.
-fn loading(run: &Run) -> Duration {
-    let voters = run.view.iter().flat_map(|view| view.voters());
-    let largest = voters.filter_map(|voter| Some(voter.status.as_ref().ok()?.db_size)).max();
-    Duration::from_secs(largest.unwrap_or_default() / LOADED_AT_LEAST)
 }
 
 /// Checks that the member finds no other member's data, because etcd starts from any data that is there. A member that

@@ -10,7 +10,6 @@ use super::add_learner::removed_by_other;
 use super::approval::Approval;
 use super::look::{Seen, look};
 use super::patience::{PUBLISHES_AGAIN, Patience, etcds_wait};
-use super::seeded::{Comparing, awaited, goes_on};
 use super::time_left::TimeLeft;
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Member, MemberId, MemberMetrics};
@@ -23,7 +22,6 @@ use crate::pipeline::learner_link::LinkWatch;
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::quiet::{Quiet, Waits};
 use crate::pipeline::run::Run;
-use crate::pipeline::seed::choice::LARGEST;
 use crate::pipeline::step::Action;
 use crate::pipeline::{Failure, Running};
 use crate::terms::{Outcome, SilentLearner, Step};
@@ -55,6 +53,9 @@ const GRACE: Duration = Duration::from_millis(250);
 const RELOADED: f64 = 100e6;
 /// The size of a database that takes about half a second to load, in bytes.
 const LONG_TO_LOAD: u64 = 100_000_000;
+/// The largest database that the voters may have to read for a restart, in bytes. A voter answers no requests meanwhile: with
+/// 1 KiB values on two cores, 363 MB took 0.3 s, 702 MB 1.7 s, and 1.4 GB 9 s or more.
+const LARGEST: u64 = 512 << 20;
 
 #[async_trait]
 impl Action for Sync {
@@ -69,14 +70,12 @@ impl Action for Sync {
             let Some(id) = run.journal.state().member() else {
                 return Err(Failure::new(Outcome::RolledBack, "the member is not in the list"));
             };
-            let (cancel, closely) = (run.cancel.clone(), awaited(run));
-            let seen = cancel.run_until_cancelled(look(run, id, closely)).await.ok_or_else(Failure::interrupted)?;
+            let cancel = run.cancel.clone();
+            let seen = cancel.run_until_cancelled(look(run, id)).await.ok_or_else(Failure::interrupted)?;
             let seen = match seen {
                 Ok(seen) => seen,
                 Err(error) => {
                     watch.unknown.get_or_insert_with(Instant::now);
-                    // Without a leader, no member makes progress.
-                    goes_on(run, None, false, true)?;
                     watch.troubled.wait_out(run, "cannot follow the learner's progress", &error).await?;
                     continue;
                 }
@@ -91,18 +90,9 @@ impl Action for Sync {
             }
             watch.count_keys(run, &seen).await;
             watch.tell(run, &seen);
-            seen.moves(run)?;
             let lag = seen.sample.lag();
-            if seen.candidate.is_some() && lag <= run.plan.gate.max_lag && !awaited(run) {
-                watch.comparing.begin(run, seen.leader.db_size);
-            }
-            let compared = watch.comparing.settled(run).await?;
             run.member.window.push(seen.sample, &run.plan.gate);
             match run.member.window.judge(&run.plan.gate) {
-                GateDecision::Open if !compared => watch.wait_for_comparison(run).await?,
-                // During a comparison the member reads all of its data, and answers hardly any requests. That is
-                // neither a stall nor a reason to restart it.
-                GateDecision::Closed { .. } if watch.comparing.under_way() => watch.wait_for_comparison(run).await?,
                 // The plugins decide on promotions.
                 GateDecision::Open if self.0 == Role::Standby => return Ok(watch.summary(lag)),
                 GateDecision::Open => {
@@ -124,7 +114,7 @@ impl Action for Sync {
                     watch.write_for(run, &seen, id).await;
                     watch.wake(run, &seen, id).await?;
                     watch.tell_silence(run, &seen);
-                    let comes = seen.metrics.snapshot_in_flight == Some(true) && !awaited(run);
+                    let comes = seen.metrics.snapshot_in_flight == Some(true);
                     let long = watch.patience.waited() > LONG || (comes && watch.left.is_some_and(|left| left > LONG));
                     let far = long && lag > run.plan.gate.max_lag.saturating_mul(20);
                     let near = run.member.window.next_sample(&run.plan.gate);
@@ -199,9 +189,6 @@ struct Watch {
     restarted: bool,
     /// Whether the loss of the lock was reported.
     lock_lost: bool,
-    comparing: Comparing,
-    /// Whether it was reported that the data is being compared.
-    said_compared: bool,
 }
 
 impl Watch {
@@ -224,8 +211,6 @@ impl Watch {
             woken: false,
             restarted: false,
             lock_lost: false,
-            comparing: Comparing::default(),
-            said_compared: false,
         }
     }
 
@@ -252,20 +237,6 @@ impl Watch {
                 "the join lock was lost: its lease has ended; runner queues for it again before the promotion",
             );
         }
-    }
-
-    /// Waits a moment for the comparison of the member's data, and reports that once.
-    async fn wait_for_comparison(&mut self, run: &mut Run) -> Result<(), Failure> {
-        if let Running::No { log } = run.services.launcher.running().await {
-            return Err(Failure::stopped(&log));
-        }
-        if !std::mem::replace(&mut self.said_compared, true) {
-            let reason = "comparing all of the member's data with another member's".to_owned();
-            run.emit(EventKind::Waiting { step: Step::Sync, reason, left: None });
-        }
-        (self.silent, self.closed) = (None, None);
-        self.patience.renew();
-        run.unless_interrupted(self.comparing.answered_within(run.plan.gate.interval)).await
     }
 
     /// Lets a learner go on that would otherwise wait until somebody writes.
@@ -338,7 +309,7 @@ impl Watch {
     fn summary(&self, lag: u64) -> String {
         let restarted = if self.restarted { ", restarted once to cut etcd's wait" } else { "" };
         let entries = if lag == 1 { "entry" } else { "entries" };
-        format!("{lag} {entries} behind{restarted}{}", self.comparing.summary())
+        format!("{lag} {entries} behind{restarted}")
     }
 
     /// Asks the leader once how many keys it has, if they take the learner a while.
@@ -361,7 +332,7 @@ impl Watch {
 
     fn tell(&mut self, run: &mut Run, seen: &Seen) {
         let now = Instant::now();
-        let bytes = seen.count_arrived_bytes(run.journal.state().seeded.is_some());
+        let bytes = seen.count_arrived_bytes();
         if self.told.is_some_and(|at| now - at < TELL_EVERY) {
             return;
         }

@@ -2,7 +2,6 @@
 
 use super::ending::Ending;
 use crate::pipeline::run::{Run, journal_failure};
-use crate::pipeline::seed::removal::tidy;
 use crate::pipeline::step::{run_steps, undo_step};
 use crate::pipeline::{Failure, steps};
 use crate::terms::Outcome;
@@ -16,7 +15,6 @@ pub(super) enum Settled {
 
 /// Verifies the new voter, removes the working member that it replaces, and releases the lock.
 pub(super) async fn settle(run: &mut Run) -> Result<Settled, Failure> {
-    tidy(run).await;
     let result = verify_and_replace(run).await;
     // The lock is held until the end, so that the next join begins with a cluster that has settled.
     let _ = undo_step(run, &steps::Lock).await;

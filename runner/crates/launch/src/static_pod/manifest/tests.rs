@@ -21,7 +21,6 @@ fn spec(existing: bool) -> MemberSpec {
     MemberSpec {
         identity: None,
         started: false,
-        seeded: false,
         name: "n2".into(),
         peer_urls: vec!["https://10.0.0.2:2380".into()],
         client_urls: vec!["https://10.0.0.2:2379".into()],
@@ -275,7 +274,6 @@ fn ours_like(theirs: &str, patches: Option<std::path::PathBuf>) -> String {
     let spec = MemberSpec {
         identity: None,
         started: false,
-        seeded: false,
         peer_urls: list("initial-advertise-peer-urls"),
         client_urls: list("advertise-client-urls"),
         initial_cluster: vec![(name.clone(), value("initial-advertise-peer-urls"))],

@@ -24,7 +24,6 @@ fn spec(simulation: &Simulation, list: &MemberList, name: &str) -> MemberSpec {
     MemberSpec {
         identity,
         started: false,
-        seeded: false,
         name: name.to_owned(),
         peer_urls: vec![simulation.peer_url(name)],
         client_urls: vec![simulation.client_url(name)],

@@ -91,7 +91,7 @@ async fn a_leave_after_an_undone_join_spares_the_member_of_another_cluster() {
     let [founder, node] = ["founder", "events"].map(|name| Node::plan(&events, name, &newest(), Tls::Off));
     Spawned::start(founder.init()).finish(SOON).await.expect_code(0);
     let mut join = node.join(&[founder.client_url()]);
-    join.args(["--seed=never", "--stability=5m"]);
+    join.args(["--stability=5m"]);
     let joining = Spawned::start(join);
     eventually("the learner", SOON, async || node.client().await.status().await).await;
     drop(joining);

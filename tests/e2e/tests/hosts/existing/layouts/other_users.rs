@@ -46,7 +46,7 @@ async fn another_users_process_is_not_the_member() {
     let scratch = Scratch::new();
     let [a, b] = ["a", "b"].map(|name| Node::plan(&scratch, name, &newest(), Tls::Off));
     run(a.init(), &[]).await.expect_code(0);
-    run(b.join(&[a.client_url()]), &["--seed=never"]).await.expect_code(0);
+    run(b.join(&[a.client_url()]), &[]).await.expect_code(0);
     for node in [&a, &b] {
         running::end(&node.data_dir, Signal::KILL).await.unwrap();
     }

@@ -71,13 +71,11 @@ async fn a_unit_that_another_one_wants_founds_nothing_and_a_join_lifts_the_seal(
 
     give_ca(&scratch, &first);
     paste_removal(&first, &start_join(&first, &second, &[]).finish(SOON).await.expect_refusal(Code::OldStarterRemains));
-    for seed in ["--seed=never", "--seed=always"] {
-        let mut join = start_join(&first, &second, &[seed, "--stability=10m"]);
-        join.event("step-started", "sync", SOON).await;
-        join.kill();
-        first.run("rollback").await.expect_code(0);
-        assert!(first.is_sealed(), "{seed}");
-    }
+    let mut join = start_join(&first, &second, &["--stability=10m"]);
+    join.event("step-started", "sync", SOON).await;
+    join.kill();
+    first.run("rollback").await.expect_code(0);
+    assert!(first.is_sealed());
     start_join(&first, &second, &[]).finish(SOON).await.expect_code(0);
     first.await_health().await;
 }

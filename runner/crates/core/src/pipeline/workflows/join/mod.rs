@@ -10,7 +10,6 @@ use super::voter::{self, Settled};
 use crate::history::{MemberRequest, MemberRole};
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
-use crate::pipeline::seed::removal::tidy;
 use crate::pipeline::step::{Action, run_steps, undo_step};
 use crate::pipeline::steps::{self, CheckFor};
 use crate::pipeline::{Failure, Interrupt, history};
@@ -60,29 +59,21 @@ struct Unpromoted<'a> {
 
 impl Unpromoted<'_> {
     async fn forward(mut self) -> JoinEnd {
-        let until_synced: [&dyn Action; 9] = [
+        let until_synced: [&dyn Action; 8] = [
             &steps::Discover,
             &steps::Check(CheckFor::Member),
             &steps::BackupBefore::Add,
-            &steps::Copy,
             &steps::Lock,
             &steps::ReplaceBeforeAdd,
             &steps::AddLearner,
             &steps::StartMember,
             &steps::Sync(self.role),
         ];
-        while let Err(failure) = run_steps(self.run, &until_synced).await {
-            // A member that cannot use its copy gets a second try without one.
-            let Some(why) = self.run.seed.failure.take().filter(|_| failure.outcome != Outcome::Stuck) else {
-                return self.fail(failure).await;
-            };
-            if let Err(stuck) = self.give_up_seed(&why).await {
-                return self.leave(stuck).await;
-            }
+        if let Err(failure) = run_steps(self.run, &until_synced).await {
+            return self.fail(failure).await;
         }
 
         if self.role == Role::Standby && self.stand_by().await {
-            tidy(self.run).await;
             let _ = undo_step(self.run, &steps::Lock).await;
             return JoinEnd::Done;
         }

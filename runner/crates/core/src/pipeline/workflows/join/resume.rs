@@ -6,7 +6,7 @@ use super::undo::describe_request;
 use super::{JoinEnd, Unpromoted};
 use crate::Problem;
 use crate::cluster::MemberId;
-use crate::pipeline::claim::{Claim, claim, overtaken, shared};
+use crate::pipeline::claim::{Claim, claim, overtaken};
 use crate::pipeline::step::{begin, finish, run_steps};
 use crate::pipeline::{Failure, FromData, Guarded, Record, Services, start_from_data, steps};
 use crate::terms::{Outcome, Step};
@@ -22,9 +22,7 @@ impl Unpromoted<'_> {
         if undoing {
             self.run.cancel = self.interrupt.leave.clone();
         } else {
-            // A member that cannot use its copy is about to be removed.
-            let spoilt = self.run.journal.state().seed_undoing;
-            match if spoilt { Ok(false) } else { self.start_from_data().await } {
+            match self.start_from_data().await {
                 Ok(now) => started = now,
                 Err(failure) => return self.leave(failure.with_outcome(Outcome::Stuck)).await,
             }
@@ -46,17 +44,7 @@ impl Unpromoted<'_> {
             Ok(Claim::Voter(id)) if undoing && self.can_take_out(id) => self.undo(describe_request()).await,
             Ok(Claim::Voter(id)) => self.resume_as_voter(id).await,
             Ok(Claim::Open | Claim::Shared(..)) if undoing => self.undo(describe_request()).await,
-            Ok(Claim::Shared(id, shows)) if self.run.journal.state().seed_undoing => {
-                self.leave(overtaken(&shared(id, &shows))).await
-            }
-            Ok(Claim::Open | Claim::Shared(..)) => {
-                if self.run.journal.state().seed_undoing
-                    && let Err(stuck) = self.give_up_seed("the member made no progress beyond its copy").await
-                {
-                    return self.leave(stuck).await;
-                }
-                self.forward().await
-            }
+            Ok(Claim::Open | Claim::Shared(..)) => self.forward().await,
             Err(failure) => {
                 let unknown = self.explain_unknown_vote(failure);
                 self.leave(unknown).await

@@ -15,15 +15,13 @@ use crate::terms::{Outcome, Step};
 
 /// The steps that an undo goes through, in order. The member is removed from the list *before* its process is stopped:
 /// a promotion whose answer was lost may still be applied, and a voter that is down weakens the quorum, while a removed
-/// one does not. A copy is removed before all of these, because that does not need the cluster.
+/// one does not.
 const UNDO: [&dyn Reversible; 3] = [&steps::AddLearner, &steps::StartMember, &steps::Lock];
 
 impl Unpromoted<'_> {
     /// Undoes everything, unless the member turns out to be a voter or no longer to belong to this run.
     pub(super) async fn undo(mut self, failure: Failure) -> JoinEnd {
         self.run.cancel = self.interrupt.leave.clone();
-        // First of all, because the journal may need the space that the copy takes.
-        let copy_left = self.remove_unused_copy().await.err();
         // If no promotion was requested, the run will be undone, whenever the cluster answers. Otherwise the member may
         // be a voter, which has to be checked first.
         if !self.run.journal.state().promote_intended
@@ -81,7 +79,7 @@ impl Unpromoted<'_> {
             let outcome = if interrupted { Outcome::Interrupted } else { Outcome::Stuck };
             Failure::new(outcome, join_reasons(&failure.message, &error)).hint(remedy)
         };
-        let mut stuck = copy_left.map(|error| failed(error, false));
+        let mut stuck = None;
         let mut listed = false;
         for step in UNDO {
             // A member that could not be removed keeps its process and its data, or it could never be resumed.
@@ -185,48 +183,11 @@ impl Unpromoted<'_> {
             .hint(format!("{}, which closes this run and changes nothing else", Remedy::Abandon { only: Only::ClusterGone }))
     }
 
-    /// Removes a member that cannot use its copy, so that the run can continue without a copy. Keeps the lock.
-    pub(super) async fn give_up_seed(&mut self, why: &str) -> Result<(), Failure> {
-        let stuck = |failure: Failure| failure.with_outcome(Outcome::Stuck);
-        self.run.record(Record::SeedGivenUp).map_err(stuck)?;
-        findings::warn(
-            self.run,
-            "copy-given-up",
-            &format!("{why}; runner removes the member and adds it again without a copy"),
-        );
-        self.run.cancel = self.interrupt.leave.clone();
-        let steps: [&dyn Reversible; 3] = [&steps::Copy, &steps::AddLearner, &steps::StartMember];
-        for step in steps {
-            if let Err(UndoError { error, remedy }) = undo_step(self.run, step).await {
-                let outcome = if self.run.cancel.is_cancelled() { Outcome::Interrupted } else { Outcome::Stuck };
-                return Err(Failure::new(outcome, format!("{why}; {error}")).hint(remedy));
-            }
-        }
-        self.run.record(Record::SeedUndone).map_err(stuck)?;
-        self.run.cancel = self.interrupt.undo.clone();
-        self.run.forget_member();
-        Ok(())
-    }
-
     /// Ends the run and leaves everything as it is, so that it can be resumed. Only releases the lock, because no
-    /// process works on this member any more, and removes an unused copy, because only the process that made it would
-    /// use it.
-    pub(super) async fn leave(mut self, failure: Failure) -> JoinEnd {
-        if let Err(UndoError { error, remedy }) = self.remove_unused_copy().await {
-            findings::warn(self.run, "copy-left", &format!("{error}; {remedy}"));
-        }
+    /// process works on this member any more.
+    pub(super) async fn leave(self, failure: Failure) -> JoinEnd {
         let _ = undo_step(self.run, &steps::Lock).await;
         JoinEnd::Left(failure)
-    }
-
-    /// Removes an unused copy, because only the process that made it would use it, and the run goes no further. Does
-    /// this only once.
-    async fn remove_unused_copy(&mut self) -> Result<(), UndoError> {
-        if !self.run.seed.is_removed {
-            undo_step(self.run, &steps::Copy).await?;
-            self.run.seed.is_removed = true;
-        }
-        Ok(())
     }
 }
 
