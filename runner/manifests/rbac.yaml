@@ -37,7 +37,7 @@ subjects:
     name: runner
     namespace: "kube-system"
 ---
-# Showing a join: the Lease that says who is joining, and the ConfigMap that says how far it is. An object that is yet to be made
+# Showing a join: the ConfigMap that says who is joining, and how far it is. An object that is yet to be made
 # has no name that a rule could go by.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -45,13 +45,6 @@ metadata:
   name: runner-join
   namespace: "kube-system"
 rules:
-  - apiGroups: ["coordination.k8s.io"]
-    resources: ["leases"]
-    verbs: ["create"]
-  - apiGroups: ["coordination.k8s.io"]
-    resources: ["leases"]
-    resourceNames: ["runner-etcd-join"]
-    verbs: ["get", "update", "delete"]
   - apiGroups: [""]
     resources: ["configmaps"]
     verbs: ["create"]

@@ -1,5 +1,4 @@
-//! The Kubernetes side of a join: finds etcd's endpoints, checks the control-plane nodes, holds the join's Lease and
-//! reports progress.
+//! The Kubernetes side of a join: finds etcd's endpoints, checks the control-plane nodes and reports progress.
 //!
 //! Membership work does not depend on it: an unreachable API server costs a warning and a few seconds, and refuses a
 //! join only if the run requires the node checks ([`KubernetesSettings::required`]), or takes the
@@ -11,8 +10,6 @@ pub use discovery::{ADVERTISE_CLIENT_URLS, EtcdPods, discover};
 pub use error::ApiError;
 pub use joins::{Joins, joins};
 pub use kubeadm_config::{cluster_configuration, cluster_configuration_with_retries, read_control_plane_endpoint};
-pub use lease::Holder;
-pub use locks::Locks;
 pub use names::{CONTROL_PLANE, CONTROLLER, KUBE_SYSTEM, Names};
 pub use nodes::{NodeReader, explain_unready_node, find_unfinished_nodes, taint_node};
 pub use progress::ProgressEntry;
@@ -21,7 +18,6 @@ pub use session::{KubernetesSession, KubernetesSettings};
 pub use warnings::WarningLog;
 
 pub mod client;
-pub mod lease;
 pub mod rbac;
 pub mod static_pods;
 
@@ -33,7 +29,6 @@ mod error;
 mod joins;
 mod kubeadm_config;
 mod kubeconfig;
-mod locks;
 mod names;
 mod nodes;
 mod progress;
@@ -41,7 +36,5 @@ mod proxy;
 mod request;
 mod retry;
 mod session;
-#[cfg(test)]
-mod simulated;
 mod time;
 mod warnings;

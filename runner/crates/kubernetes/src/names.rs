@@ -13,22 +13,16 @@ pub const CONTROLLER: &str = "runner.dev/runner";
 
 /// The names of runner's objects in Kubernetes. A distribution may use others.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default, deny_unknown_fields)]
+#[serde(rename_all = "camelCase", default)]
 pub struct Names {
-    /// The namespace of the Lease and the progress ConfigMap.
+    /// The namespace of the progress ConfigMap.
     pub namespace: String,
-    /// The Lease that shows which node is joining.
-    pub lease: String,
     /// The ConfigMap that shows how far joins are.
     pub progress: String,
 }
 
 impl Default for Names {
     fn default() -> Self {
-        Self {
-            namespace: KUBE_SYSTEM.to_owned(),
-            lease: "runner-etcd-join".to_owned(),
-            progress: "runner-etcd-joins".to_owned(),
-        }
+        Self { namespace: KUBE_SYSTEM.to_owned(), progress: "runner-etcd-joins".to_owned() }
     }
 }

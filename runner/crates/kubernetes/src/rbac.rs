@@ -10,7 +10,7 @@ const MANIFESTS: &str = include_str!("../../../manifests/rbac.yaml");
 pub fn manifests(names: &Names) -> String {
     let usual = Names::default();
     let quoted = |name: &str| format!("{name:?}");
-    let pairs = [(usual.namespace, &names.namespace), (usual.lease, &names.lease), (usual.progress, &names.progress)];
+    let pairs = [(usual.namespace, &names.namespace), (usual.progress, &names.progress)];
     pairs.iter().fold(MANIFESTS.to_owned(), |text, (usual, name)| text.replace(&quoted(usual), &quoted(name)))
 }
 
@@ -21,9 +21,9 @@ mod tests {
     #[test]
     fn other_names_are_everywhere_where_the_usual_ones_were() {
         assert_eq!(manifests(&Names::default()), MANIFESTS);
-        let names = Names { namespace: "vendor".into(), lease: "a-lease".into(), progress: "a-map".into() };
+        let names = Names { namespace: "vendor".into(), progress: "a-map".into() };
         let text = manifests(&names);
-        assert!(text.contains("resourceNames: [\"a-lease\"]") && text.contains("resourceNames: [\"a-map\"]"));
+        assert!(text.contains("resourceNames: [\"a-map\"]"));
         assert!(!text.contains("runner-etcd-join") && !text.contains("\"kube-system\""));
         assert_eq!(text.matches("namespace: \"vendor\"").count(), 7);
         assert_eq!(text.matches("namespace: kube-system").count(), 2, "discovery stays where kubeadm is");

@@ -44,10 +44,9 @@ pub(super) async fn send(
     }
 }
 
-/// Writes and Leases get no extra time: renewals and the end of a run count on short requests.
+/// Writes get no extra time: the end of a run counts on short requests.
 fn choose_timeout(request: &Request<Vec<u8>>) -> Duration {
-    let is_lease = request.uri().path().starts_with("/apis/coordination.k8s.io/");
-    if request.method() == Method::GET && !is_lease { READ_TIMEOUT } else { REQUEST_TIMEOUT }
+    if request.method() == Method::GET { READ_TIMEOUT } else { REQUEST_TIMEOUT }
 }
 
 /// Returns the pause before the next attempt, or `None` if the answer is final.
@@ -71,12 +70,5 @@ mod tests {
         assert_eq!(choose_delay(&Method::PUT, &answer(504)), None);
         assert_eq!(choose_delay(&Method::PUT, &answer(429)), Some(Duration::from_secs(2)));
         assert_eq!(choose_delay(&Method::GET, &answer(504)), Some(Duration::from_secs(2)));
-    }
-
-    #[test]
-    fn reading_a_lease_gets_no_extra_time() {
-        let read = |path: &str| choose_timeout(&Request::get(path).body(Vec::new()).unwrap());
-        assert_eq!(read("/apis/coordination.k8s.io/v1/namespaces/a/leases/b"), REQUEST_TIMEOUT);
-        assert_eq!(read("/api/v1/nodes"), READ_TIMEOUT);
     }
 }

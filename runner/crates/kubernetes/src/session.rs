@@ -7,12 +7,11 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use super::lease::ApiLease;
 use super::nodes::{Nodes, mark_with};
 use super::progress::ProgressReporter;
-use super::{Api, Locks, Names, WarningLog};
+use super::{Api, Names, WarningLog};
 use runner_core::event::EventSink;
-use runner_core::pipeline::{JoinLock, Platform};
+use runner_core::pipeline::Platform;
 
 /// How long an API that does not answer may hold up the end of a run: one request, and a little more.
 const PATIENCE: Duration = Duration::from_secs(4);
@@ -46,45 +45,22 @@ pub struct KubernetesSession {
     resumed: bool,
     api: Arc<Api>,
     warnings: WarningLog,
-    locks: Mutex<Option<Arc<Locks>>>,
     reporter: Mutex<Option<Arc<ProgressReporter>>>,
 }
 
 impl KubernetesSession {
-    /// The Kubernetes side of this run. `resumed`: an earlier runner of it may have left a Lease or a progress entry.
+    /// The Kubernetes side of this run. `resumed`: an earlier runner of it may have left a progress entry.
     /// `sink` receives the warnings.
     pub fn new(settings: KubernetesSettings, run: &str, resumed: bool, sink: Arc<dyn EventSink>) -> Self {
         let api = Arc::new(Api::new(settings.kubeconfig.clone()));
-        Self {
-            settings,
-            run: run.to_owned(),
-            resumed,
-            api,
-            warnings: WarningLog::new(sink),
-            locks: Mutex::default(),
-            reporter: Mutex::default(),
-        }
+        Self { settings, run: run.to_owned(), resumed, api, warnings: WarningLog::new(sink), reporter: Mutex::default() }
     }
 
     /// The nodes: checked before the join, and marked after it if the settings say so.
     pub fn open_platform(&self) -> Arc<dyn Platform> {
-        Arc::new(self.make_nodes())
-    }
-
-    pub(crate) fn make_nodes(&self) -> Nodes {
         let KubernetesSettings { node, mark, taints, required, .. } = &self.settings;
         let taints = mark.then(|| mark_with(taints.as_deref()));
-        Nodes::new(Arc::clone(&self.api), node.clone(), taints, *required, self.warnings.clone())
-    }
-
-    /// Both locks of the join: the Lease and etcd's own lock.
-    pub fn locks(&self, etcd: Arc<dyn JoinLock>) -> Arc<dyn JoinLock> {
-        let KubernetesSettings { node, names, .. } = &self.settings;
-        let store = ApiLease::new(Arc::clone(&self.api), names.namespace.clone(), names.lease.clone());
-        let (run, node, warnings) = (self.run.clone(), node.clone(), self.warnings.clone());
-        let locks = Arc::new(Locks::new(etcd, Arc::new(store), names, run, node, self.resumed, warnings));
-        *self.locks.lock() = Some(Arc::clone(&locks));
-        locks
+        Arc::new(Nodes::new(Arc::clone(&self.api), node.clone(), taints, *required, self.warnings.clone()))
     }
 
     /// Starts the sink that reports the run to Kubernetes. It must receive all of the run's events. Needs a running
@@ -97,23 +73,12 @@ impl KubernetesSession {
         reporter
     }
 
-    /// Ends the Kubernetes side, however the run ended: releases the Lease if that has not been done, and writes what
-    /// is left to write. Takes no more than a few seconds. `unfinished`: the run can be resumed, and Kubernetes shows
+    /// Ends the Kubernetes side, however the run ended: writes what is left to write. Takes no more than a few seconds. `unfinished`: the run can be resumed, and Kubernetes shows
     /// that.
     pub async fn close(&self, unfinished: bool) {
-        let locks = self.locks.lock().take();
         let reporter = self.reporter.lock().take();
-        let released = async {
-            if let Some(locks) = locks {
-                // A Lease that is not released expires by itself.
-                let _ = tokio::time::timeout(PATIENCE, locks.release_lease()).await;
-            }
-        };
-        let told = async {
-            if let Some(reporter) = reporter {
-                reporter.close(unfinished, PATIENCE).await;
-            }
-        };
-        tokio::join!(released, told);
+        if let Some(reporter) = reporter {
+            reporter.close(unfinished, PATIENCE).await;
+        }
     }
 }

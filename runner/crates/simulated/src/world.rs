@@ -14,8 +14,8 @@ use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::history::RecentHistory;
 use runner_core::metrics::{MetricQueries, MetricQuery, MetricsWindow};
 use runner_core::pipeline::{
-    AddedRules, Answer, Backups, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinLock, JoinPlan,
-    Journal, Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Sample, Services, Timeouts, Verdict, Waiver,
+    AddedRules, Answer, Backups, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinPlan, Journal,
+    Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Sample, Services, Timeouts, Verdict, Waiver,
     check_for_worker, execute, start_from_data,
 };
 use runner_core::summary::{PolicySummary, UnusablePlugin};
@@ -37,7 +37,6 @@ pub struct World {
     verdicts: Arc<Verdicts>,
     monitors: Option<Arc<Verdicts>>,
     plan: JoinPlan,
-    outer_lock: Option<LockWrapper>,
     platform: Option<Arc<dyn Platform>>,
     backups: Option<Arc<dyn Backups>>,
     over: Option<ClusterWrapper>,
@@ -45,28 +44,6 @@ pub struct World {
 
 /// Wraps the cluster in another one, through which the runner reaches it.
 pub type ClusterWrapper = Box<dyn Fn(Arc<dyn Cluster>) -> Arc<dyn Cluster> + Send + Sync>;
-
-/// Makes a lock around etcd's, such as Kubernetes' Lease; called for each run.
-pub type LockWrapper = Box<dyn Fn(InnerLock) -> Arc<dyn OuterLock> + Send + Sync>;
-
-/// What a lock around etcd's is made from.
-pub struct InnerLock {
-    /// etcd's own lock.
-    pub lock: Arc<dyn JoinLock>,
-    /// The run's id.
-    pub run: String,
-    /// Whether an earlier runner of this run may have left the lock.
-    pub resumed: bool,
-    /// Receives what is wrong with the lock.
-    pub sink: Arc<dyn EventSink>,
-}
-
-/// A lock that must be ended separately, after the run.
-#[async_trait]
-pub trait OuterLock: JoinLock {
-    /// Releases what the run may have left behind.
-    async fn end(&self);
-}
 
 /// Every event that the runs have emitted.
 #[derive(Default)]
@@ -166,7 +143,6 @@ impl World {
             verdicts: Arc::default(),
             monitors: None,
             plan,
-            outer_lock: None,
             platform: None,
             backups: None,
             over: None,
@@ -223,11 +199,6 @@ impl World {
         self.monitors.get_or_insert_default()
     }
 
-    /// Puts another lock around etcd's from now on.
-    pub fn lock_over(&mut self, over: LockWrapper) {
-        self.outer_lock = Some(over);
-    }
-
     /// Sets Kubernetes' side of the run.
     pub fn with_platform(&mut self, platform: Arc<dyn Platform>) {
         self.platform = Some(platform);
@@ -262,23 +233,8 @@ impl World {
     /// Runs the operation to its end, which the interrupt may bring about earlier.
     pub async fn interruptible(&self, operation: Operation, interrupt: Interrupt) -> Conclusion {
         let journal = Journal::in_memory(&self.journal).unwrap();
-        let (lock, outer) = self.lock(operation != Operation::Join);
-        let services = self.services(lock);
-        let conclusion = execute(
-            tokio::time::Instant::now(),
-            operation,
-            self.plan.clone(),
-            serde_json::Value::Null,
-            services,
-            journal,
-            interrupt,
-        )
-        .await;
-        // The command does this at its end, however the run ended.
-        if let Some(outer) = outer {
-            outer.end().await;
-        }
-        conclusion
+        let (plan, setup) = (self.plan.clone(), serde_json::Value::Null);
+        execute(tokio::time::Instant::now(), operation, plan, setup, self.services(), journal, interrupt).await
     }
 
     /// `runner start`: starts the member from its data.
@@ -295,16 +251,16 @@ impl World {
 
     /// Judges the cluster for a worker that wants to join.
     pub async fn check_for_worker(&self) -> Conclusion {
-        let services = self.services(self.lock(false).0);
+        let services = self.services();
         check_for_worker(self.plan.clone(), services, Interrupt::default()).await
     }
 
-    fn services(&self, lock: Arc<dyn JoinLock>) -> Services {
+    fn services(&self) -> Services {
         Services {
             cluster: self.cluster(),
             launcher: self.simulation.launcher(NODE),
             backups: self.backups.clone(),
-            lock,
+            lock: self.simulation.lock(&self.plan.run, NODE),
             policy: self.verdicts.clone(),
             policy_feed: Arc::new(Feed::new(self.verdicts.clone(), self.plan.gate)),
             complete_event: Arc::new(|event| event),
@@ -313,14 +269,6 @@ impl World {
             platform: self.platform.clone(),
             sink: self.events.clone(),
         }
-    }
-
-    /// Returns etcd's lock in the wrapper around it, and the wrapper itself if there is one.
-    fn lock(&self, resumed: bool) -> (Arc<dyn JoinLock>, Option<Arc<dyn OuterLock>>) {
-        let etcd: Arc<dyn JoinLock> = self.simulation.lock(&self.plan.run, NODE);
-        let Some(over) = &self.outer_lock else { return (etcd, None) };
-        let outer = over(InnerLock { lock: etcd, run: self.plan.run.clone(), resumed, sink: self.events.clone() });
-        (outer.clone(), Some(outer))
     }
 
     /// Runs the operation, and kills the runner in its k-th call. Returns `None` if the runner died.

@@ -14,8 +14,7 @@ pub(crate) struct KubernetesArgs {
     /// The kubeconfig [default: those in KUBECONFIG, else /etc/kubernetes/admin.conf, else this pod's service account]
     #[arg(long, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
-    /// Whether to use the Kubernetes API: to find etcd, check nodes, and show the join as a Lease, Events and a
-    /// ConfigMap entry
+    /// Whether to use the Kubernetes API: to find etcd, check nodes, and show the join as Events and a ConfigMap entry
     #[arg(long, value_enum, default_value_t)]
     kubernetes: Use,
     /// This node's name in Kubernetes [default: the member's name]

@@ -1,5 +1,5 @@
 //! Tests of Kubernetes' side of a join, with a stand-in API server and real etcd: runner finds etcd through its pods,
-//! and shows the join as a Lease, a progress entry and Events, with the least rights. Whatever happens to the API, the
+//! and shows the join as a progress entry and Events, with the least rights. Whatever happens to the API, the
 //! join goes on.
 
 use std::path::Path;
@@ -18,7 +18,6 @@ const RBAC: &str = include_str!("../../../../runner/manifests/rbac.yaml");
 /// The user that gets these rights.
 const RUNNER: &str = "system:serviceaccount:kube-system:runner";
 
-const LEASE: (&str, &str, &str) = ("leases.coordination.k8s.io", "kube-system", "runner-etcd-join");
 const PROGRESS: (&str, &str, &str) = ("configmaps", "kube-system", "runner-etcd-joins");
 
 /// An etcd cluster, and an API server with a Pod and a Node for each of its members.
@@ -81,10 +80,6 @@ impl Scene {
         check
     }
 
-    fn lease(&self) -> Option<Value> {
-        self.api.object(LEASE.0, LEASE.1, LEASE.2)
-    }
-
     /// Returns the node's entry in the progress ConfigMap, or `None` if it has none.
     fn entry(&self) -> Option<Value> {
         let map = self.api.object(PROGRESS.0, PROGRESS.1, PROGRESS.2)?;
@@ -134,11 +129,10 @@ async fn a_join_with_the_least_rights_finds_etcd_and_is_seen() {
     let ended = scene.join(&scene.api.user(RUNNER)).finish(SOON).await.expect_code(0);
     scene.stage.assert_joined().await;
     assert_eq!(codes(&ended), Vec::<String>::new(), "{}", ended.stdout);
-    assert_eq!((scene.lease(), scene.entry()), (None, None), "nothing is left to do, so nothing is left");
+    assert_eq!(scene.entry(), None, "nothing is left to do, so nothing is left");
     assert_eq!(scene.reasons(), ["EtcdJoinStarted", "EtcdMemberPromoted", "EtcdJoined"]);
     let calls = scene.api.calls();
     let wrote = |method: &str, part: &str| calls.iter().any(|c| c.method == method && c.target.contains(part));
-    assert!(wrote("POST", "/leases") && wrote("DELETE", "/leases/runner-etcd-join"), "{calls:?}");
     assert!(wrote("POST", "/configmaps") && wrote("PATCH", "/configmaps/runner-etcd-joins"), "{calls:?}");
 }
 
@@ -250,7 +244,7 @@ async fn a_node_that_is_not_ready_and_whose_voter_is_silent_refuses_and_nothing_
     let ended = scene.join(&scene.api.kubeconfig).finish(SOON).await.expect_code(10);
     assert!(codes(&ended).iter().any(|code| code == "node-not-ready"), "{}", ended.stdout);
     scene.stage.assert_baseline().await;
-    assert_eq!((scene.lease(), scene.entry()), (None, None));
+    assert_eq!(scene.entry(), None);
     assert_eq!(scene.reasons(), ["EtcdJoinStarted", "EtcdJoinRefused"]);
     // The check for a worker finds the same, without any argument about a member.
     let ended = scene.check("worker").finish(SOON).await.expect_code(10);
@@ -272,34 +266,15 @@ async fn an_api_that_is_away_is_said_once_and_costs_seconds() {
 }
 
 #[tokio::test]
-async fn another_runs_lease_is_waited_for_and_a_dead_ones_is_taken_over() {
-    let scene = Scene::set(1).await;
-    scene.api.put(json!({
-        "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
-        "metadata": { "name": LEASE.2, "namespace": LEASE.1 },
-        "spec": { "holderIdentity": "other_run-9", "leaseDurationSeconds": 3, "renewTime": "2020-01-01T00:00:00.000000Z" },
-    }));
-    let ended = scene.join(&scene.api.kubeconfig).finish(SOON).await.expect_code(0);
-    assert_eq!(codes(&ended), ["lease-taken-over"], "{}", ended.stdout);
-    // runner did not create this Lease, so it only removes the holder.
-    assert_eq!(scene.lease().expect("it is still there")["spec"]["holderIdentity"], "");
-}
-
-#[tokio::test]
 async fn a_run_that_was_killed_is_seen_until_it_is_rolled_back_and_that_needs_no_api() {
     let scene = Scene::set(1).await;
     scene.kill_a_join().await;
     let entry = scene.entry().expect("others see that a join is under way");
     assert_eq!((entry["operation"].as_str(), entry["conditions"][0]["status"].as_str()), (Some("join"), Some("True")));
-    assert_eq!(
-        scene.lease().expect("and whose")["spec"]["holderIdentity"],
-        format!("new_{}", entry["run"].as_str().expect("a run"))
-    );
     let mut status = scene.stage.node.status(&scene.stage.cluster.endpoints());
     status.arg("--kubeconfig").arg(&scene.api.kubeconfig);
     let shown = Spawned::start(status).finish(SOON).await.expect_code(0);
     let shown: Value = serde_json::from_str(&shown.stdout).expect("JSON");
-    assert_eq!(shown["joins"]["lease"]["run"], entry["run"]);
     assert_eq!(shown["joins"]["entries"][0]["node"], "new");
     // A write that was under way at the kill may have changed the phase since.
     assert_eq!(shown["joins"]["entries"][0]["phase"], scene.entry().expect("it stays")["phase"]);
@@ -316,7 +291,7 @@ async fn a_rollback_takes_back_what_the_killed_run_had_shown() {
     let ended = scene.stage.node.rollback().finish(SOON).await.expect_code(0);
     assert_eq!(codes(&ended), Vec::<String>::new(), "{}", ended.stdout);
     scene.stage.assert_baseline().await;
-    assert_eq!((scene.lease(), scene.entry()), (None, None));
+    assert_eq!(scene.entry(), None);
     assert_eq!(scene.reasons(), ["EtcdJoinStarted", "EtcdRollbackStarted", "EtcdJoinRolledBack"]);
 }
 

@@ -150,9 +150,9 @@ pub struct Floors {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Names {
-    /// The namespace of the Lease and the ConfigMap.
+    /// The namespace of the ConfigMap.
     pub namespace: Option<KubeName>,
-    /// The Lease that joining nodes hold in turn.
+    /// Has no effect, but stored profiles have it.
     pub lease: Option<KubeName>,
     /// The ConfigMap that shows the runs in progress.
     pub progress: Option<KubeName>,

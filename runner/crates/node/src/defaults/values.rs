@@ -64,7 +64,6 @@ impl Defaults {
             ("silentLearner", format!("{:?}", self.silent_learner)),
             ("onApprovalTimeout", format!("{:?}", self.on_approval_timeout)),
             ("names.namespace", self.kubernetes.namespace.clone()),
-            ("names.lease", self.kubernetes.lease.clone()),
             ("names.progress", self.kubernetes.progress.clone()),
             ("names.lock", self.lock_prefix.clone()),
             ("programName", self.get_program_name().to_owned()),

@@ -8,7 +8,7 @@ use runner_config::policy::Backup;
 use runner_core::cluster::Member;
 use runner_core::event::{Event, EventSink};
 use runner_core::pipeline::{
-    Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Launcher, Platform, Services,
+    Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Platform, Services,
 };
 use runner_core::requirement::AppliedPolicy;
 use runner_core::runner;
@@ -236,10 +236,6 @@ impl RunConfig {
             Some(prefix) => lock.with_prefix(prefix.clone()),
             None => lock,
         });
-        let lock = match session {
-            Some(session) => session.locks(lock),
-            None => lock,
-        };
         let change = workflow.change_kind();
         self.list_policy_notes(change, &defaults.distribution)
             .iter()
@@ -303,7 +299,7 @@ impl RunConfig {
     }
 
     /// Creates a client for what needs no quorum: no user of etcd's needs to log in for that.
-    pub fn cluster_without_quorum(&self) -> Result<Arc<EtcdCluster>, Failure> {
+    pub(crate) fn cluster_without_quorum(&self) -> Result<Arc<EtcdCluster>, Failure> {
         Ok(Arc::new(self.trust.client_if_known()?.with_peer_tls(self.launcher.as_peer())))
     }
 

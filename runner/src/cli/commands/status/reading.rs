@@ -90,7 +90,7 @@ impl Reading {
         }
         let joins = match api {
             Some(api) => {
-                let joins = kubernetes::joins(&api, &context.defaults.kubernetes, clock::now()).await;
+                let joins = kubernetes::joins(&api, &context.defaults.kubernetes).await;
                 Some(joins.map_err(|error| error.to_string()))
             }
             None => None,
@@ -112,7 +112,7 @@ impl Reading {
         let mut lines = Vec::new();
         if let Some(Ok(seen)) = &self.joins {
             let width = stream.width.unwrap_or(usize::MAX);
-            lines.extend(joins::text(seen, &context.defaults.kubernetes, clock::now(), stream.style, width));
+            lines.extend(joins::text(seen, clock::now(), stream.style, width));
         }
         lines.extend(self.requirement.iter().map(|requirement| match requirement {
             Ok(requirement) => requirement.render_text(),

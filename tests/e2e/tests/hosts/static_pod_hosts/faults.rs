@@ -4,7 +4,7 @@ use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
-use runner_harness::{Family, InjectedFault, SOON, Spawned, eventually, guest, in_a_network_of_its_own, newest, running_on};
+use runner_harness::{Family, SOON, Spawned, guest, in_a_network_of_its_own, newest, running_on};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
@@ -100,32 +100,6 @@ async fn a_kubelet_that_dies_once_etcd_runs_holds_up_nothing() {
     joining.finish(SOON).await.expect_code(0);
     site.machines[joiner].kubelet.come_back();
     site.assert_joined(joiner).await;
-}
-
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
-async fn a_join_that_was_killed_holds_up_others_no_longer_than_it_must() {
-    if !in_a_network_of_its_own() {
-        return;
-    }
-    let mut site = Site::start(Family::V4, &newest()).await;
-    let (dead, other) = (site.machine(), site.machine());
-    let leases = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
-    site.api.inject_for("POST", leases, InjectedFault::SlowAfter(SOON), None);
-    let joining = Spawned::start(site.join(dead));
-    let lease = || site.api.object("leases.coordination.k8s.io", "kube-system", "runner-etcd-join");
-    let held = async || lease().ok_or("nobody has taken it");
-    let lease = eventually("the Lease", SOON, held).await;
-    assert!(lease["spec"]["holderIdentity"].as_str().is_some_and(|holder| holder.starts_with("cp-2_")), "{lease}");
-    joining.kill();
-    site.api.behave();
-    let joined = done(site.join(other)).await.expect_code(0);
-    assert!(joined.stdout.contains("lease-taken-over"), "{}", joined.stdout);
-    // The entry of the killed run remains and shows its state, until runner has run on its node again.
-    site.on(dead, "rollback").await.expect_code(0);
-    site.assert_joined(other).await;
-    done(site.join(dead)).await.expect_code(0);
-    site.assert_joined(dead).await;
 }
 
 /// An undo that waits for a slow kubelet can be ended by a second Ctrl-C.

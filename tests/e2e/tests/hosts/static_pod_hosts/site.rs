@@ -203,10 +203,9 @@ impl Site {
         events.iter().filter(of_node).map(|event| event["reason"].as_str().unwrap_or_default().to_owned()).collect()
     }
 
-    /// Removes what a run could not remove without the API. This is as if its Lease had expired, and runner had run on
+    /// Removes what a run could not remove without the API. This is as if runner had run on
     /// its node again.
     pub(crate) fn tidy_for_the_absent(&self) {
-        self.api.take("leases.coordination.k8s.io", "kube-system", "runner-etcd-join");
         self.api.take("configmaps", "kube-system", "runner-etcd-joins");
     }
 
@@ -226,11 +225,8 @@ impl Site {
         }
     }
 
-    /// Asserts that the Lease has no holder, and that no join is shown as under way.
+    /// Asserts that no join is shown as under way.
     pub(crate) fn assert_nobody_joins(&self) {
-        let lease = self.api.object("leases.coordination.k8s.io", "kube-system", "runner-etcd-join");
-        let holder = lease.map(|lease| lease["spec"]["holderIdentity"].as_str().unwrap_or_default().to_owned());
-        assert_eq!(holder.unwrap_or_default(), "", "the Lease is held");
         let progress = self.api.object("configmaps", "kube-system", "runner-etcd-joins");
         let entries = progress.map_or(Value::Null, |map| map["data"].clone());
         assert!(entries.as_object().is_none_or(serde_json::Map::is_empty), "{entries}");

@@ -1,5 +1,4 @@
-//! The lock that lets only one run join at a time, as a trait. It is a key with a lease in etcd, with or without a
-//! Kubernetes Lease.
+//! The lock that lets only one run join at a time, as a trait. It is a key with a lease in etcd.
 
 use std::time::Duration;
 
