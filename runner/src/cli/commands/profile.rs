@@ -78,7 +78,7 @@ fn rows(defaults: &Defaults) -> Result<Vec<Row>, Failure> {
             from: from(&["adjustable"]),
         });
     }
-    for (i, entry) in profile.additions.trust.iter().enumerate() {
+    for (i, entry) in profile.profile.trust.iter().enumerate() {
         let repositories = Vec::from_iter(entry.repositories.iter().map(|pattern| pattern.0.as_str())).join(", ");
         let value = format!("{repositories}: {}", read_key(entry).map_err(Failure::bad_input)?.fingerprint().short());
         rows.push(Row { key: format!("trust[{i}]"), value, from: from(&["trust", &i.to_string()]) });

@@ -2,11 +2,9 @@
 
 use super::nearest::nearest;
 
-/// Returns what is wrong, and a hint if there is one, for serde's message `said`. `further_keys` are valid, although serde does not
-/// know them.
-pub(super) fn explain(said: &str, further_keys: &[&str]) -> (String, Option<String>) {
+/// Returns what is wrong, and a hint if there is one, for serde's message `said`.
+pub(super) fn explain(said: &str) -> (String, Option<String>) {
     if let Some((given, names)) = unknown(said, "unknown field ") {
-        let names = [&names, further_keys].concat();
         return (format!("unknown key `{given}`"), Some(choice(given, &names)));
     }
     if let Some((given, names)) = unknown(said, "unknown variant ") {
@@ -79,15 +77,15 @@ mod tests {
     #[test]
     fn a_strange_name_does_not_confuse_it() {
         let said = "unknown field `a`, expected `b``, expected one of `name`, `source`";
-        let (what, hint) = explain(said, &[]);
+        let (what, hint) = explain(said);
         assert_eq!(what, "unknown key `a`, expected `b``");
         assert_eq!(hint.unwrap(), "expected one of name, source");
     }
 
     #[test]
     fn kinds_have_yamls_names() {
-        assert_eq!(explain("invalid type: map, expected a sequence", &[]).0, "expected a list, found a mapping");
-        assert_eq!(explain("invalid type: null, expected struct Spec", &[]).0, "expected a mapping, found nothing");
-        assert_eq!(explain("invalid type: integer `7`, expected a string", &[]).1.unwrap(), "put it in quotes");
+        assert_eq!(explain("invalid type: map, expected a sequence").0, "expected a list, found a mapping");
+        assert_eq!(explain("invalid type: null, expected struct Spec").0, "expected a mapping, found nothing");
+        assert_eq!(explain("invalid type: integer `7`, expected a string").1.unwrap(), "put it in quotes");
     }
 }

@@ -8,7 +8,7 @@ pub use diagnostic::{Diagnostic, Location};
 pub use format::{Format, MAX_SIZE};
 pub(crate) use nearest::nearest;
 pub use tree::Node;
-pub(crate) use tree::{Content, ExtraKey, Repeated};
+pub(crate) use tree::{Content, Repeated};
 
 mod controls;
 mod decode;

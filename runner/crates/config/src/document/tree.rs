@@ -47,20 +47,6 @@ pub(crate) struct Repeated {
     pub(crate) diagnostic: Diagnostic,
 }
 
-/// A key that a type does not know, although its document may have it.
-pub(crate) struct ExtraKey {
-    /// The keys that lead to its mapping, or to the list of its mappings.
-    pub(crate) parent: &'static [&'static str],
-    pub(crate) name: &'static str,
-}
-
-fn name_key(segment: &serde_path_to_error::Segment) -> Option<&str> {
-    match segment {
-        serde_path_to_error::Segment::Map { key } => Some(key),
-        _ => None,
-    }
-}
-
 impl Node {
     /// Returns a document's `apiVersion` and its `kind`, each with its place.
     pub(crate) fn read_kind(&self, file: &Path) -> Result<[(&str, Location); 2], Diagnostic> {
@@ -114,22 +100,8 @@ impl Node {
 
     /// Like [`decode`](Self::decode). The error also says whether the mistake is an unknown key.
     pub(crate) fn decode_or_unknown<T: DeserializeOwned>(&self, file: &Path) -> Result<T, (Box<Diagnostic>, bool)> {
-        self.decode_beside(&[], file)
-    }
-
-    /// Decodes the node without these keys, which the caller decodes apart. The hint about an unknown key still offers them.
-    pub(crate) fn decode_without<T: DeserializeOwned>(&self, extra: &[ExtraKey], file: &Path) -> Result<T, Diagnostic> {
-        let mut rest = self.clone();
-        extra.iter().for_each(|key| rest.take_below(key.parent, key.name));
-        rest.decode_beside(extra, file).map_err(|(diagnostic, _)| *diagnostic)
-    }
-
-    fn decode_beside<T: DeserializeOwned>(&self, extra: &[ExtraKey], file: &Path) -> Result<T, (Box<Diagnostic>, bool)> {
         serde_path_to_error::deserialize(Decoder(self)).map_err(|error| {
-            let mut parent: Vec<&str> = error.path().iter().filter_map(name_key).collect();
-            parent.pop();
-            let further: Vec<&str> = extra.iter().filter(|key| key.parent == parent).map(|key| key.name).collect();
-            let (what, hint) = explain(&error.inner().to_string(), &further);
+            let (what, hint) = explain(&error.inner().to_string());
             let at_key = what.starts_with("unknown key");
             let mut diagnostic = Diagnostic::of_file(file, what).at(self.find(error.path(), at_key));
             let path = error.path().to_string();
@@ -193,20 +165,6 @@ impl Node {
         let Content::Mapping(entries) = &mut self.content else { return None };
         let at = entries.iter().position(|(k, _)| k.text == key)?;
         Some(entries.remove(at).0.location)
-    }
-
-    /// Removes a key from the mapping under `keys`, or from each item of the list there.
-    fn take_below(&mut self, keys: &[&str], key: &str) {
-        match (&mut self.content, keys) {
-            (Content::List(items), []) => items.iter_mut().for_each(|item| _ = item.take(key)),
-            (Content::Mapping(_), []) => _ = self.take(key),
-            (Content::Mapping(entries), [first, rest @ ..]) => {
-                for (_, value) in entries.iter_mut().filter(|(name, _)| name.text == *first) {
-                    value.take_below(rest, key);
-                }
-            }
-            _ => {}
-        }
     }
 
     /// Removes the key that this diagnostic is about. Returns `false` if there is none.

@@ -1,17 +1,15 @@
-//! The key `metrics` of a plugin entry. It is not in [`Plugin`](super::Plugin), which other programs build field by field, so it
-//! is decoded apart from the rest of the entry.
+//! The key `metrics` of a plugin entry.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use runner_core::metrics::{MetricQueries, MetricQuery, Series};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
+use super::Plugin;
 use super::quantity::HumanDuration;
 use crate::document::Diagnostic;
-
-pub(crate) const KEY: &str = "metrics";
 
 /// The most metrics of one entry. Each is kept for every member and every second of its window.
 const MAX_METRICS: usize = 32;
@@ -23,54 +21,45 @@ const MIN_WINDOW: HumanDuration = HumanDuration(Duration::from_secs(1));
 
 const MAX_WINDOW: HumanDuration = HumanDuration(Duration::from_secs(10 * 60));
 
-/// The `metrics` of a list of plugin entries. All other keys are ignored.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct Entries {
-    plugins: Vec<Entry>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Entry {
-    metrics: BTreeMap<String, Metric>,
-}
-
 /// One of etcd's metrics, which runner reads from every member once a second.
-#[derive(Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Metric {
+pub struct Metric {
     /// The metric's name on etcd's `/metrics` page. Write that of a histogram without `_bucket`.
     series: String,
     /// The labels that a time series must have. All time series that match are added up.
     #[serde(default)]
     labels: BTreeMap<String, String>,
     /// The time over which the rate and the quantile are computed, from `1s` to `10m`. Default: `10s`.
+    #[serde(skip_serializing_if = "Option::is_none")]
     window: Option<HumanDuration>,
     /// The quantile that is computed from a histogram, such as 0.99.
+    #[serde(skip_serializing_if = "Option::is_none")]
     quantile: Option<f64>,
 }
 
-impl Entries {
-    /// Returns the queries of each entry. `diagnose` gets the keys from `plugins` on.
-    pub(crate) fn check(self, diagnose: impl Fn(&[&str], String) -> Diagnostic) -> Result<Vec<MetricQueries>, Diagnostic> {
-        let mut all = Vec::new();
-        for (index, Entry { metrics }) in self.plugins.into_iter().enumerate() {
-            let index = index.to_string();
-            if metrics.len() > MAX_METRICS {
-                return Err(diagnose(&["plugins", &index, KEY], format!("an entry can have at most {MAX_METRICS} metrics")));
-            }
-            let mut queries = MetricQueries::new();
-            for (name, metric) in metrics {
-                if let Some((key, what)) = metric.find_mistake() {
-                    return Err(diagnose(&["plugins", &index, KEY, &name, key], what));
-                }
-                queries.insert(name, metric.into_query());
-            }
-            all.push(queries);
-        }
-        Ok(all)
+impl Plugin {
+    /// Returns the metrics that the entry names.
+    pub fn list_queries(&self) -> MetricQueries {
+        self.metrics.iter().map(|(name, metric)| (name.clone(), metric.clone().into_query())).collect()
     }
+}
+
+/// Checks the metrics of these entries. `diagnose` gets the keys from `plugins` on.
+pub(crate) fn check(plugins: &[Plugin], diagnose: impl Fn(&[&str], String) -> Diagnostic) -> Result<(), Diagnostic> {
+    for (index, Plugin { metrics, .. }) in plugins.iter().enumerate() {
+        let index = index.to_string();
+        if metrics.len() > MAX_METRICS {
+            let what = format!("an entry can have at most {MAX_METRICS} metrics");
+            return Err(diagnose(&["plugins", &index, "metrics"], what));
+        }
+        for (name, metric) in metrics {
+            if let Some((key, what)) = metric.find_mistake() {
+                return Err(diagnose(&["plugins", &index, "metrics", name, key], what));
+            }
+        }
+    }
+    Ok(())
 }
 
 impl Metric {

@@ -1,6 +1,7 @@
 //! The types of a policy file. Their comments are also the descriptions in its JSON Schema, so they are written for
 //! operators.
 
+use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use crate::text_value::deserialize_from_text;
@@ -11,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::backup::Backup;
+use super::metrics::Metric;
 use super::quantity::{HumanDuration, Quantity};
 use super::watch::Watch;
 use crate::grants::Grants;
@@ -127,8 +129,8 @@ pub struct Plugin {
     /// Findings of this plugin that do not refuse the join.
     #[serde(default)]
     pub waivers: Vec<Waiver>,
-    /// The changes that the plugin is asked and told about. Default: checks are asked about all but `remove`, and
-    /// notifiers are told of all.
+    /// The changes that the plugin is asked and told about. Default: all, but checks are not asked about the removal of a
+    /// learner or of a voter that does not work.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "describe_names::<ChangeKind>")]
     pub operations: Option<Vec<ChangeKind>>,
@@ -136,6 +138,9 @@ pub struct Plugin {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "describe_names::<Occasion>")]
     pub notify_on: Option<Vec<Occasion>>,
+    /// The members' metrics that the plugin reads, by the names that its rules use. Default: none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub metrics: BTreeMap<String, Metric>,
 }
 
 impl Plugin {
@@ -278,9 +283,9 @@ fn is_default(watch: &Watch) -> bool {
 
 impl JoinPolicy {
     /// The version of the format.
-    pub const API_VERSION: &str = "runner.dev/v1alpha1";
+    pub(crate) const API_VERSION: &str = "runner.dev/v1alpha1";
     /// The kind of document.
-    pub const KIND: &str = "JoinPolicy";
+    pub(crate) const KIND: &str = "JoinPolicy";
 }
 
 impl Limits {
@@ -350,11 +355,6 @@ impl Timeouts {
 impl Source {
     /// The beginning of the source of a reference plugin, which is part of the program.
     pub const BUILTIN_PREFIX: &str = "builtin:";
-
-    /// Returns the component's reference in a registry, without `oci://`, or `None` if the source is not in a registry.
-    pub fn oci(&self) -> Option<&str> {
-        self.0.strip_prefix("oci://")
-    }
 }
 
 impl FromStr for PluginName {

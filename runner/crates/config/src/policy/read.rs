@@ -3,13 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use runner_core::metrics::MetricQueries;
-use serde::Deserialize;
-
 use super::backup::Backup;
 use super::metrics;
 use super::model::JoinPolicy;
-use crate::document::{Diagnostic, ExtraKey, Format, Location, Node, Repeated, nearest};
+use crate::document::{Diagnostic, Format, Location, Node, Repeated, nearest};
 
 const FORMAT: Format = Format::new("policy");
 
@@ -25,14 +22,7 @@ pub struct PolicyFile {
     pub policy: JoinPolicy,
     /// Documents of other kinds in the same file, which are ignored.
     pub passed_over: Vec<PassedOver>,
-    /// Those of each plugin entry.
-    metrics: Vec<MetricQueries>,
     document: Node,
-}
-
-#[derive(Deserialize)]
-struct OnlyMetrics {
-    spec: metrics::Entries,
 }
 
 /// A document that is not a policy.
@@ -94,11 +84,10 @@ impl PolicyFile {
             let what = format!("contains no JoinPolicy, only {}", kinds.join(", "));
             return Err(Diagnostic::of_file(path, what).hint(HOW_TO_BEGIN));
         };
-        let metrics_key = ExtraKey { parent: &["spec", "plugins"], name: metrics::KEY };
-        let policy: JoinPolicy = document.decode_without(&[metrics_key], path)?;
+        let policy: JoinPolicy = document.decode(path)?;
         let diagnose = |keys: &[&str], what| document.diagnostic(path, &[&["spec"], keys].concat(), what);
-        let metrics = document.decode::<OnlyMetrics>(path)?.spec.check(diagnose)?;
-        let file = Self { path: path.to_owned(), policy, passed_over, metrics, document };
+        metrics::check(&policy.spec.plugins, diagnose)?;
+        let file = Self { path: path.to_owned(), policy, passed_over, document };
         file.check()?;
         Ok(file)
     }
@@ -113,11 +102,6 @@ impl PolicyFile {
         let mut value: serde_json::Value = self.document.decode(&self.path)?;
         value.sort_all_objects();
         Ok(value.to_string())
-    }
-
-    /// Returns the metrics that the entry of plugin number `plugin` (from 0) names.
-    pub fn list_metrics(&self, plugin: usize) -> MetricQueries {
-        self.metrics.get(plugin).cloned().unwrap_or_default()
     }
 
     /// Returns the policy file's folder. Relative paths in the policy are relative to it.

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::values::AbsolutePath;
 use crate::document::{Diagnostic, Node};
 
-pub(super) const TABLE: &str = "certificates";
+const TABLE: &str = "certificates";
 
 /// Files that replace those of the pki folder. The keys are named after etcd's flags.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -32,15 +32,8 @@ pub struct CertificateFiles {
 }
 
 impl CertificateFiles {
-    /// Reads the table from a whole profile. `path` is what messages call the file.
-    pub(super) fn decode(document: &Node, path: &Path) -> Result<Self, Diagnostic> {
-        #[derive(Deserialize)]
-        struct Whole {
-            #[serde(default)]
-            certificates: CertificateFiles,
-        }
-        let files = document.decode::<Whole>(path)?.certificates;
-
+    /// Checks that each certificate in the profile's table has its key. `path` is what messages call the file.
+    pub(super) fn check(document: &Node, path: &Path) -> Result<(), Diagnostic> {
         let has = |key: &str| document.under(&[TABLE, key]).is_some();
         for (cert, key) in [("certFile", "keyFile"), ("peerCertFile", "peerKeyFile"), ("clientCertFile", "clientKeyFile")] {
             if has(cert) != has(key) {
@@ -49,7 +42,7 @@ impl CertificateFiles {
                 return Err(diagnostic.hint("give a certificate and its key, even if they are in the same file"));
             }
         }
-        Ok(files)
+        Ok(())
     }
 }
 

@@ -7,13 +7,11 @@
 //!
 //! A mistake is reported with its file, line, column and key. For an unknown key, the nearest known one is suggested.
 
-pub use additions::Additions;
 pub use certificates::CertificateFiles;
 pub use model::{Banned, Floors, Launcher, Names, Paths, PkiNames, Ports, Profile};
 pub use read::ProfileFile;
 pub use values::{AbsolutePath, FlagName, KeyPrefix, KubeName, PkiName, Program, UnitName};
 
-mod additions;
 mod certificates;
 mod model;
 mod read;

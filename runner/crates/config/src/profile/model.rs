@@ -2,8 +2,10 @@
 
 use serde::Deserialize;
 
+use super::certificates::CertificateFiles;
 use super::values::{AbsolutePath, FlagName, KeyPrefix, KubeName, PkiName, Program, UnitName};
-use crate::policy::{ApiVersion, Gate, HumanDuration, Plugin, PluginName, Reason, Source, Spelled, Timeouts};
+use crate::policy::{ApiVersion, Backup, Gate, HumanDuration, Plugin, PluginName, Reason, Source, Spelled, Timeouts, Watch};
+use crate::trust::TrustEntry;
 use runner_core::terms::{LauncherKind, OnApprovalTimeout, Seed, SilentLearner, StaleLearner};
 
 /// A distribution's profile. Whatever it does not set has its built-in default.
@@ -67,6 +69,21 @@ pub struct Profile {
     /// The flags that are refused.
     #[serde(default)]
     pub banned: Vec<Banned>,
+    /// Files that replace those of the pki folder.
+    #[serde(default)]
+    pub certificates: CertificateFiles,
+    /// The name under which users call the program.
+    #[serde(default)]
+    pub program_name: Option<PluginName>,
+    /// Whose signed policies the node obeys.
+    #[serde(default)]
+    pub trust: Vec<TrustEntry>,
+    /// The backup of a run whose policies have none.
+    #[serde(default)]
+    pub backup: Option<Backup>,
+    /// The watcher's defaults.
+    #[serde(default)]
+    pub watch: Watch,
 }
 
 /// The paths of files and folders. `None` uses the built-in default.
@@ -89,6 +106,8 @@ pub struct Paths {
     pub kubeconfig: Option<AbsolutePath>,
     /// The etcd program.
     pub etcd: Option<Program>,
+    /// The node's policy.
+    pub policy: Option<AbsolutePath>,
 }
 
 /// The member's ports. `None` uses the built-in default.
@@ -115,6 +134,8 @@ pub struct Launcher {
     pub unit_name: Option<UnitName>,
     /// The folder for the systemd unit.
     pub unit_dir: Option<AbsolutePath>,
+    /// Further arguments for etcd, each as `--name=value`.
+    pub etcd_args: Vec<String>,
 }
 
 /// The names of the certificates: paths below the pki folder, to which `.crt` and `.key` are added. `None` uses the

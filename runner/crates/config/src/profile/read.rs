@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use runner_core::metrics::MetricQueries;
 use runner_core::runner;
 
-use super::additions::{self, Additions};
 use super::certificates::CertificateFiles;
 use super::model::{Profile, name_in_program};
 use crate::document::{Diagnostic, Format, Location, Node};
+use crate::policy::Backup;
 use crate::policy::metrics;
-use crate::protected_file;
+use crate::{protected_file, trust};
 
 const FORMAT: Format = Format::new("profile");
 
@@ -22,12 +21,6 @@ pub struct ProfileFile {
     pub path: PathBuf,
     /// The profile.
     pub profile: Profile,
-    /// The table `[certificates]`. It is not in [`Profile`], which other programs build field by field.
-    pub certificates: CertificateFiles,
-    /// The other keys that [`Profile`] lacks.
-    pub additions: Additions,
-    /// Those of each plugin entry.
-    metrics: Vec<MetricQueries>,
     document: Node,
 }
 
@@ -58,19 +51,13 @@ impl ProfileFile {
             true => m.hint("a profile begins with `apiVersion = \"runner.dev/v1alpha1\"` and `name = \"…\"`"),
             false => m,
         };
-        let profile: Profile = document.decode_without(additions::KEYS, path).map_err(begin)?;
-        let additions = Additions::decode(&document, path)?;
-        let certificates = CertificateFiles::decode(&document, path)?;
-        let metrics =
-            document.decode::<metrics::Entries>(path)?.check(|keys, what| document.diagnostic(path, keys, what))?;
-        let file = Self { path: path.to_owned(), profile, certificates, additions, metrics, document };
+        let mut profile: Profile = document.decode(path).map_err(begin).map_err(trust::offer_brackets)?;
+        trust::complete_entries(&mut profile.trust, &document, path)?;
+        CertificateFiles::check(&document, path)?;
+        metrics::check(&profile.plugins, |keys, what| document.diagnostic(path, keys, what))?;
+        let file = Self { path: path.to_owned(), profile, document };
         file.check()?;
         Ok(file)
-    }
-
-    /// Returns the metrics that the entry of plugin number `plugin` (from 0) names.
-    pub fn list_metrics(&self, plugin: usize) -> MetricQueries {
-        self.metrics.get(plugin).cloned().unwrap_or_default()
     }
 
     /// Returns the profile's folder. Plugins' sources are relative to it.
@@ -99,6 +86,19 @@ impl ProfileFile {
     fn check(&self) -> Result<(), Diagnostic> {
         let profile = &self.profile;
         self.check_ports()?;
+        if let Some((key, what)) = profile.backup.as_ref().and_then(Backup::trouble) {
+            return Err(self.diagnostic(&["backup", key], what));
+        }
+        if let Some((key, what)) = profile.watch.trouble() {
+            return Err(self.diagnostic(&["watch", key], what));
+        }
+        for (index, argument) in profile.launcher.etcd_args.iter().enumerate() {
+            let name = argument.split('=').next().unwrap_or_default();
+            if !name.starts_with("--") || name.contains(char::is_whitespace) {
+                let keys = ["launcher", "etcdArgs", &index.to_string()];
+                return Err(self.diagnostic(&keys, "write each argument as one text, `--name=value`"));
+            }
+        }
         if let Some((key, what)) = profile.gate.trouble() {
             return Err(self.diagnostic(&["gate", key], what));
         }

@@ -289,5 +289,5 @@ proptest! {
 fn a_mandatory_plugin_can_name_metrics() {
     let entry = "[[plugins]]\nsource = \"builtin:cel-rules\"\nmetrics = { fsync = { series = \"a\", quantile = 0.5 } }\n";
     let file = ProfileFile::of_bytes(Path::new("profile.toml"), format!("{HEAD}{entry}").as_bytes()).unwrap();
-    assert_eq!(file.list_metrics(0)["fsync"].quantile, Some(0.5));
+    assert_eq!(file.profile.plugins[0].list_queries()["fsync"].quantile, Some(0.5));
 }

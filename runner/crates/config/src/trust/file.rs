@@ -29,12 +29,6 @@ pub struct TrustFile {
 struct Keys {
     #[serde(rename = "apiVersion")]
     _api_version: ApiVersion,
-    #[serde(rename = "trust", default)]
-    _trust: serde::de::IgnoredAny,
-}
-
-#[derive(Deserialize)]
-struct OnlyEntries {
     #[serde(default)]
     trust: Vec<TrustEntry>,
 }
@@ -57,20 +51,25 @@ impl TrustFile {
     pub fn of_bytes(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
         FORMAT.parse_with(bytes, |bytes| {
             let document = FORMAT.toml(path, bytes)?;
-            document.decode::<Keys>(path).map_err(|diagnostic| diagnostic.hint(HOW_TO_BEGIN))?;
-            Ok(Self { entries: decode_entries(&document, path)? })
+            let add_hint = |diagnostic: Diagnostic| match diagnostic.path.starts_with("trust") {
+                true => offer_brackets(diagnostic),
+                false => diagnostic.hint(HOW_TO_BEGIN),
+            };
+            let mut entries = document.decode::<Keys>(path).map_err(add_hint)?.trust;
+            complete_entries(&mut entries, &document, path)?;
+            Ok(Self { entries })
         })
     }
 }
 
-/// Decodes the tables `[[trust]]` of a document. Their paths are relative to the directory of its file.
-pub(crate) fn decode_entries(document: &Node, path: &Path) -> Result<Vec<TrustEntry>, Diagnostic> {
+/// Adds a hint if the key `trust` is no list of tables.
+pub(crate) fn offer_brackets(diagnostic: Diagnostic) -> Diagnostic {
+    if diagnostic.path == "trust" { diagnostic.hint("begin each entry with `[[trust]]`") } else { diagnostic }
+}
+
+/// Checks the tables `[[trust]]` of a document, and resolves their paths from the directory of its file.
+pub(crate) fn complete_entries(entries: &mut [TrustEntry], document: &Node, path: &Path) -> Result<(), Diagnostic> {
     let folder = path.parent().filter(|folder| folder.is_absolute()).unwrap_or(Path::new(DEFAULT_FOLDER));
-    let offer_brackets = |diagnostic: Diagnostic| match diagnostic.path.as_str() {
-        "trust" => diagnostic.hint("begin each entry with `[[trust]]`"),
-        _ => diagnostic,
-    };
-    let mut entries = document.decode::<OnlyEntries>(path).map_err(offer_brackets)?.trust;
     for (index, entry) in entries.iter_mut().enumerate() {
         let refuse = |key: &str, what: &str| Err(document.diagnostic(path, &["trust", &index.to_string(), key], what));
         if entry.repositories.is_empty() {
@@ -82,5 +81,5 @@ pub(crate) fn decode_entries(document: &Node, path: &Path) -> Result<Vec<TrustEn
         }
         entry.locate(folder);
     }
-    Ok(entries)
+    Ok(())
 }

@@ -5,7 +5,7 @@
 
 pub use entry::{RepositoryPattern, SecretName, TrustEntry};
 pub use file::TrustFile;
-pub(crate) use file::decode_entries;
+pub(crate) use file::{complete_entries, offer_brackets};
 
 mod ceiling;
 mod entry;

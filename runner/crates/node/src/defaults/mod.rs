@@ -145,7 +145,7 @@ impl Defaults {
 
     /// Returns the name under which users call the program.
     pub fn get_program_name(&self) -> &str {
-        let of_profile = self.profile.as_ref().and_then(|profile| profile.additions.program_name.as_deref());
+        let of_profile = self.profile.as_ref().and_then(|file| Some(file.profile.program_name.as_ref()?.0.as_str()));
         of_profile.unwrap_or(self.distribution.name())
     }
 

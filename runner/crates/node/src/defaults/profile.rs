@@ -55,25 +55,25 @@ impl Defaults {
         self.stale_learner = profile.stale_learner.map_or(self.stale_learner, |given| given.0);
         self.silent_learner = profile.silent_learner.map_or(self.silent_learner, |given| given.0);
         self.on_approval_timeout = profile.on_approval_timeout.map_or(self.on_approval_timeout, |given| given.0);
-        self.apply_additions(&file);
+        self.apply_run_settings(&file);
         if let Some(AbsolutePath(root)) = &profile.root {
             self.move_below(root);
         }
         Self { profile: Some(file), ..self }
     }
 
-    fn apply_additions(&mut self, file: &ProfileFile) {
+    fn apply_run_settings(&mut self, file: &ProfileFile) {
         let root = file.profile.root.as_ref().map_or(Path::new("/"), |root| &root.0);
         let below_root = |path: &Path| root.join(path.strip_prefix("/").unwrap_or(path));
-        let additions = &file.additions;
-        if let Some(policy) = additions.policy.as_deref().map(below_root)
+        let profile = &file.profile;
+        if let Some(policy) = profile.paths.policy.as_ref().map(|path| below_root(&path.0))
             && !self.standing_policies.contains(&policy)
         {
             self.standing_policies.insert(0, policy);
         }
-        self.backup = additions.backup.clone().map(|backup| policy::Backup { folder: below_root(&backup.folder), ..backup });
-        self.watch = additions.watch.clone();
-        self.node.etcd_args.clone_from(&additions.etcd_args);
+        self.backup = profile.backup.clone().map(|backup| policy::Backup { folder: below_root(&backup.folder), ..backup });
+        self.watch = profile.watch.clone();
+        self.node.etcd_args.clone_from(&profile.launcher.etcd_args);
     }
 
     /// Moves every path below this folder. Folders that would depend on the current user become root's.
@@ -102,14 +102,15 @@ impl Defaults {
 fn locate_certificates(file: &ProfileFile) -> GivenFiles {
     let root = file.profile.root.as_ref().map_or(Path::new("/"), |root| &root.0);
     let path = |given: &Option<AbsolutePath>| Some(root.join(given.as_ref()?.0.strip_prefix("/").ok()?));
-    let table = &file.certificates;
-    let mut files = GivenFiles::default();
-    files.ca = path(&table.trusted_ca_file);
-    files.peer_ca = path(&table.peer_trusted_ca_file);
-    files.server = path(&table.cert_file).zip(path(&table.key_file));
-    files.peer = path(&table.peer_cert_file).zip(path(&table.peer_key_file));
-    files.client = path(&table.client_cert_file).zip(path(&table.client_key_file));
-    files
+    let table = &file.profile.certificates;
+    GivenFiles {
+        ca: path(&table.trusted_ca_file),
+        peer_ca: path(&table.peer_trusted_ca_file),
+        server: path(&table.cert_file).zip(path(&table.key_file)),
+        peer: path(&table.peer_cert_file).zip(path(&table.peer_key_file)),
+        client: path(&table.client_cert_file).zip(path(&table.client_key_file)),
+        server_ca: None,
+    }
 }
 
 /// Returns the certificates' names, with those that the profile changes.

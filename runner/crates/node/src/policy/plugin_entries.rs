@@ -81,8 +81,7 @@ pub(super) fn read_entries_with(
         let at = |key: &str, what: String| file.plugin_diagnostic(index, key, what);
         let read = |(plain, digest): (ChosenPlugin, Digest)| {
             let digest = digest.to_string();
-            let mut plugin = applied(file.folder(), plugin, plain);
-            plugin.metrics = file.list_metrics(index);
+            let mut plugin = ChosenPlugin { metrics: plugin.list_queries(), ..applied(file.folder(), plugin, plain) };
             if let serde_json::Value::Object(settings) = &mut plugin.settings {
                 plugin.rule_files = rule_files.inline(&plugin.path, settings).map_err(|what| at("settings", what))?;
             }

@@ -70,7 +70,7 @@ impl Mandatory {
             };
             let mut chosen = plugin_entries::applied(profile.folder(), plugin, chosen);
             (chosen.name, chosen.mandatory) = (name, Some(profile.title()));
-            chosen.metrics = profile.list_metrics(i);
+            chosen.metrics = plugin.list_queries();
             chosen.digest = chosen.digest.or_else(|| chosen.builtin_digest.clone());
             plugins.push(chosen);
         }
@@ -146,7 +146,7 @@ impl Mandatory {
         if has_grants && !adjustable(self.profile.as_deref(), name) {
             return Err(refused("grants", "which alone sets its grants"));
         }
-        if !file.list_metrics(i).is_empty() {
+        if !entry.metrics.is_empty() {
             return Err(refused("metrics", "which alone names its metrics"));
         }
         if entry.limits != policy::Limits::default() {

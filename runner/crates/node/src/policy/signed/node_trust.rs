@@ -35,7 +35,7 @@ impl NodeTrust {
                 TrustFile::read(&file).map(|read| read.entries).map_err(|diagnostic| Failure::bad_input(diagnostic).problem)
             }
         };
-        let of_profile = defaults.profile.iter().flat_map(|profile| profile.additions.trust.clone());
+        let of_profile = defaults.profile.iter().flat_map(|file| file.profile.trust.clone());
         Self { entries: of_file.map(|of_file| of_file.into_iter().chain(of_profile).collect()), file }
     }
 
