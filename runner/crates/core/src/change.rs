@@ -203,7 +203,7 @@ impl Change {
     }
 
     /// Works out [`Self::voters_after`] from today's members. A standby gets no vote.
-    pub fn set_voters_after(&mut self, list: &MemberList, gets_vote: bool) {
+    pub(crate) fn set_voters_after(&mut self, list: &MemberList, gets_vote: bool) {
         let is_changed = |member: &Member| self.joining.iter().chain(&self.leaving).any(|it| it.id == Some(member.id));
         let staying = list.voters().filter(|voter| !is_changed(voter)).map(|voter| self.describe_member(voter));
         self.voters_after = staying.chain(self.joining.clone().filter(|_| gets_vote)).collect();

@@ -8,12 +8,9 @@
 
 use std::borrow::Cow;
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::OnceLock;
-
-use parking_lot::Mutex;
 
 /// Unicode sets aside 32 characters from this one on for a program's internal use.
 const FIRST_NONCHARACTER: u32 = 0xfdd0;
@@ -167,15 +164,6 @@ pub fn list_commands(text: &str) -> Vec<PrintedCommand> {
 /// Returns the text with its commands as they were made, for a file or a reader that has no use for an invocation's flags.
 pub fn render_plainly(text: &str) -> Cow<'_, str> {
     render(text, |command| command.spell("runner", ""))
-}
-
-/// Returns a hint that has no variable part as the `&'static str` that a public function promises. Each hint is kept once.
-pub fn intern(hint: String) -> &'static str {
-    static HINTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut hints = HINTS.lock();
-    let kept = hints.get(hint.as_str()).copied().unwrap_or_else(|| hint.leak());
-    hints.insert(kept);
-    kept
 }
 
 fn render_between(text: &str, mark: &str, spell: impl Fn(&PrintedCommand) -> String) -> String {

@@ -86,24 +86,15 @@ impl Description {
 /// Describes a component file. Compiles, links and instantiates the component once, but asks it nothing and does not
 /// let it check its settings.
 ///
-/// Blocks, for seconds if the component is large; see [`inspect_cached`]. May still be called from inside an async
+/// Blocks, for seconds if the component is large. Keeps the compiled code in `cache_dir`, if that can be used.
+/// May still be called from inside an async
 /// runtime.
 ///
 /// # Errors
 ///
 /// Fails if the file cannot be read or is not a component. A component that this runner would not use is described,
 /// with the reasons.
-pub fn inspect(path: impl AsRef<Path>) -> Result<Description, Problem> {
-    inspect_cached(path, None)
-}
-
-/// Describes a component file like [`inspect`], and keeps the compiled code in `cache_dir` for the next time. A
-/// directory that cannot be used is ignored.
-///
-/// # Errors
-///
-/// The same as for [`inspect`].
-pub fn inspect_cached(path: impl AsRef<Path>, cache_dir: Option<&Path>) -> Result<Description, Problem> {
+pub fn inspect(path: impl AsRef<Path>, cache_dir: Option<&Path>) -> Result<Description, Problem> {
     let source = PluginSource { path: path.as_ref().to_owned(), name: None };
     let (engine, compiled) = load::compile_alone(&source, cache_dir)?;
     let internal = |e: String| LoadError::Internal(e).of(&source.name());

@@ -9,7 +9,7 @@ pub use about::About;
 pub use builtin::Builtin;
 pub use component_names::ComponentNames;
 pub use credentials::is_credential_name;
-pub use inspect::{Description, Refusal, inspect, inspect_cached};
+pub use inspect::{Description, Refusal, inspect};
 pub use judgement::EntryTerms;
 pub use limits::{Limits, MAX_SIZE};
 pub use load::{EARLIER_PIN_CODE, PluginConfig};

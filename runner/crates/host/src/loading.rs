@@ -62,6 +62,11 @@ pub(super) struct Failed {
 }
 
 impl Loading {
+    /// Compiles what the cache lacks, and records nothing.
+    pub fn new(cache_dir: Option<PathBuf>, provider: Arc<dyn CapabilityProvider>, sink: Arc<dyn EventSink>) -> Self {
+        Self { cache_dir, provider, sink, recorder: None, may_compile: true, without_policy: Arc::default(), now: None }
+    }
+
     /// Starts to load at once. Dropping the future ends that.
     pub(super) fn start(self, configs: Vec<PluginConfig>) -> impl Future<Output = Loaded> + use<> {
         let list_failed = |config: &PluginConfig| Failed::new(config, Problem::new(""), None);

@@ -19,7 +19,7 @@ use super::load::{Plugin, PluginConfig};
 use super::load_error;
 use super::loading::{Failed, Loaded, Loading};
 use super::mistakes;
-use super::record::{Question, Recorder, ToldEvent};
+use super::record::{Question, ToldEvent};
 use super::role::Role;
 use super::roles::{Exports, notifier_role};
 use super::state::Subject;
@@ -111,25 +111,7 @@ impl Plugins {
         provider: Arc<dyn CapabilityProvider>,
         sink: Arc<dyn EventSink>,
     ) -> Self {
-        Self::load_recorded(configs, cache_dir, provider, sink, None)
-    }
-
-    /// Starts to load these plugins like [`Self::load`], and passes every call to `recorder`.
-    ///
-    /// # Panics
-    ///
-    /// Panics outside of a tokio runtime.
-    pub fn load_recorded(
-        configs: Vec<PluginConfig>,
-        cache_dir: Option<PathBuf>,
-        provider: Arc<dyn CapabilityProvider>,
-        sink: Arc<dyn EventSink>,
-        recorder: Option<Arc<dyn Recorder>>,
-    ) -> Self {
-        Self::load_with(
-            configs,
-            Loading { cache_dir, provider, sink, recorder, may_compile: true, without_policy: Arc::default(), now: None },
-        )
+        Self::load_with(configs, Loading::new(cache_dir, provider, sink))
     }
 
     /// Starts to load these plugins in this way.

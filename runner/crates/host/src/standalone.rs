@@ -110,32 +110,13 @@ impl StandalonePlugin {
         self.compiled.interface.list_capabilities()
     }
 
-    /// Asks the plugin one question, and returns the record of the call.
+    /// Asks the plugin one question about this change, and returns the record of the call.
     ///
     /// # Errors
     ///
     /// Fails if the plugin cannot be used in this context: it imports something that is not granted, does not fit the
     /// contract, or lacks the role.
-    pub async fn ask(&self, at: CallContext, question: Question) -> Result<CallRecord, Problem> {
-        self.ask_about(None, at, question).await
-    }
-
-    /// Like [`Self::ask`], for a question that is about this change.
-    ///
-    /// # Errors
-    ///
-    /// The same as [`Self::ask`].
-    pub async fn ask_about(
-        &self,
-        change: Option<Arc<Change>>,
-        at: CallContext,
-        question: Question,
-    ) -> Result<CallRecord, Problem> {
-        self.ask_with(change, Arc::default(), at, question).await
-    }
-
-    /// Like [`Self::ask_about`], with the change's author and the cluster's history.
-    pub async fn ask_with(
+    pub async fn ask(
         &self,
         change: Option<Arc<Change>>,
         context: Arc<ChangeContext>,

@@ -1,6 +1,5 @@
 //! Errors between runner and the Kubernetes API, told apart by what the operator can do about them.
 
-use runner_core::printed_command::intern;
 use runner_core::runner;
 use std::path::PathBuf;
 
@@ -70,8 +69,8 @@ pub enum ApiError {
 
 impl ApiError {
     /// What to do about the error, in one sentence.
-    pub fn hint(&self) -> &'static str {
-        match self {
+    pub fn hint(&self) -> String {
+        let hint: &str = match self {
             Self::NoWay { .. } => "pass --kubeconfig, or --kubernetes off to run without the Kubernetes API",
             Self::Unusable { .. } => "check the kubeconfig with `kubectl --kubeconfig FILE version`, or give another one",
             Self::Unreachable { reason } if reason.starts_with(BUSY_PREFIX) => {
@@ -81,7 +80,7 @@ impl ApiError {
                 "check the address in the kubeconfig and that the API server is running; membership changes need only etcd"
             }
             Self::Denied { .. } => {
-                intern(format!("apply the permissions that {} prints, or pass another --kubeconfig", runner!("rbac")))
+                return format!("apply the permissions that {} prints, or pass another --kubeconfig", runner!("rbac"));
             }
             Self::Conflict { .. } => "find out which other client changes it; retrying is safe",
             Self::NotFound { .. } => "check that the kubeconfig leads to the cluster that this etcd belongs to",
@@ -89,7 +88,8 @@ impl ApiError {
             Self::Garbage { .. } => {
                 "check that the address in the kubeconfig is that of an API server and not of another service"
             }
-        }
+        };
+        hint.to_owned()
     }
 
     /// A stable identifier in kebab-case, for findings.

@@ -34,9 +34,9 @@ impl WarningLog {
 
     /// Emits a warning about an API error; `meaning` says what the error means for the run. That the API cannot be
     /// reached is said only once, whatever the request was.
-    pub fn api_error(&self, meaning: &str, error: &ApiError) {
+    pub(crate) fn api_error(&self, meaning: &str, error: &ApiError) {
         if !(silent(error) && self.told(error)) {
-            self.warn(error.code(), format!("{meaning}: {error}"), Some(error.hint()));
+            self.warn(error.code(), format!("{meaning}: {error}"), Some(&error.hint()));
         }
     }
 

@@ -101,7 +101,7 @@ fn describe(recovery: &Recovery, alarm: Alarm) -> String {
 
 fn explain_alarm(recovery: &Recovery, kind: AlarmKind) -> Failure {
     let (name, hint) = match kind {
-        AlarmKind::Nospace => ("NOSPACE", advice(Reason::NoSpace).unwrap_or_default().to_owned()),
+        AlarmKind::Nospace => ("NOSPACE", advice(Reason::NoSpace).unwrap_or_default()),
         AlarmKind::Corrupt => (
             "CORRUPT",
             format!("if you trust this data, run {}; otherwise recover from a snapshot", etcdctl!("alarm disarm")),

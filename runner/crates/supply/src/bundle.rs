@@ -66,22 +66,20 @@ pub struct Loaded {
     pub candidates: Vec<Candidate>,
     /// The policy, if there is one. Its content is not checked.
     pub policy: Option<Vec<u8>>,
+    /// The files that the policy names.
+    pub files: PolicyFiles,
     /// The digest of the archive.
     pub digest: Digest,
 }
 
 impl Bundle {
     /// Collects the named plugins (all if none is named) and the policy. Verifies every plugin first.
+    /// Each of `versions` takes the place of the plugin that has its name.
     ///
     /// # Errors
     ///
     /// A plugin is not locked, or differs from what was accepted.
-    pub fn collect(store: &Store, names: &[String], policy: Option<Vec<u8>>) -> Result<Self, SupplyError> {
-        Self::collect_with_versions(store, names, Vec::new(), policy)
-    }
-
-    /// Also collects these versions, each in the place of the one that has its name.
-    pub fn collect_with_versions(
+    pub fn collect(
         store: &Store,
         names: &[String],
         versions: Vec<Entry>,
@@ -180,15 +178,6 @@ impl Loaded {
     ///
     /// The archive is not a bundle, or something in it differs from its lock. In that case nothing was written.
     pub fn read(path: &Path, key: Option<&PublicKey>, cache: Option<&Path>) -> Result<Self, SupplyError> {
-        Self::read_with_files(path, key, cache).map(|(loaded, _)| loaded)
-    }
-
-    /// Also returns the files that the policy names.
-    pub fn read_with_files(
-        path: &Path,
-        key: Option<&PublicKey>,
-        cache: Option<&Path>,
-    ) -> Result<(Self, PolicyFiles), SupplyError> {
         let bytes = files::read(path, MAX_ARCHIVE, "the bundle")?;
         let bad = |reason: String| SupplyError::BadBundle { path: path.to_owned(), reason };
         let mut parts = unpack(&bytes).map_err(bad)?;
@@ -208,7 +197,7 @@ impl Loaded {
         for entry in lock.entries() {
             candidates.push(candidate(entry, &parts, key, cache, &bad)?);
         }
-        Ok((Self { candidates, policy, digest: Digest::of(&bytes) }, files))
+        Ok(Self { candidates, policy, files, digest: Digest::of(&bytes) })
     }
 }
 

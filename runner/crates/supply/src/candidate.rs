@@ -187,7 +187,7 @@ fn inspect(name: &str, source: &str, component: &[u8], cache: Option<&Path>) -> 
     let scratch = tempfile::tempdir().map_err(|e| internal(&e.to_string()))?;
     let file = scratch.path().join(format!("{name}.wasm"));
     std::fs::write(&file, component).map_err(|e| internal(&e.to_string()))?;
-    let mut description = runner_host::inspect_cached(&file, cache)?;
+    let mut description = runner_host::inspect(&file, cache)?;
     description.path = source.into();
     match description.refusals.first() {
         Some(refused) => {

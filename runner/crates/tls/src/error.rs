@@ -1,6 +1,5 @@
 //! Errors about TLS files.
 
-use runner_core::printed_command::intern;
 use runner_core::runner;
 use std::path::PathBuf;
 
@@ -150,11 +149,11 @@ impl TlsError {
             Self::BadCertificate { .. } => "look at it with `openssl x509 -noout -text -in <file>`",
             Self::BadKey { .. } => "RSA, ECDSA (P-256, P-384) and Ed25519 keys in PKCS#1, SEC 1 or PKCS#8 are supported",
             Self::KeyMismatch { .. } => "give the certificate and the key that were made together",
-            Self::Expired { .. } => intern(format!(
+            Self::Expired { .. } => return format!(
                 "renew it: {} if runner issued it, `kubeadm certs renew all` if kubeadm did (neither \
                  renews a CA)",
                 runner!("certs renew")
-            )),
+            ),
             Self::NotYetValid { .. } => "check this machine's clock",
             Self::Half { .. } => "give both --cert and --key",
             Self::BadServerName { .. } => "give a host name or an address that the endpoint's certificate names",

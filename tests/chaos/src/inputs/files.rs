@@ -57,7 +57,7 @@ pub(super) fn kinds(seeds: &Seeds) -> Vec<Kind> {
             ComponentNames::of("plugin", &fs::read(p).unwrap_or_default()).map(drop).map_err(|e| e.to_string())
         }),
         kind("component, compiled", vec![seeds.component.clone()], |p| {
-            runner_host::inspect(p).map(drop).map_err(|e| e.to_string())
+            runner_host::inspect(p, None).map(drop).map_err(|e| e.to_string())
         }),
         kind("certificate", vec![seeds.certificate.clone()], |p| {
             ClientTls { ca: Some(p.to_owned()), ..ClientTls::default() }.load().map(drop).map_err(|e| e.to_string())

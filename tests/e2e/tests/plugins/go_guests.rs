@@ -17,7 +17,7 @@ use runner_core::terms::Step;
 use runner_devkit::authoring::{Language, Project, build, create};
 use runner_harness::facts::view_of;
 use runner_harness::{compiled_cache, compiled_plugins, guest, runner_bin};
-use runner_host::{Limits, PluginConfig, PluginSource, Plugins, Role, inspect_cached};
+use runner_host::{Limits, PluginConfig, PluginSource, Plugins, Role, inspect};
 use serde_json::{Value, json};
 
 use crate::authoring::call_facts;
@@ -99,7 +99,7 @@ async fn a_component_imports_the_contract_and_nothing_else() {
         ("go-stress", &["facts", "logging", "clock", "settings", "random"] as &[&str]),
         ("go-caught-up", &["facts", "logging", "clock", "settings", "random"]),
     ] {
-        let described = inspect_cached(guest(name), compiled_plugins().as_deref()).unwrap();
+        let described = inspect(guest(name), compiled_plugins().as_deref()).unwrap();
         let mut found = described.imports;
         found.sort();
         let mut expected: Vec<String> = imports.iter().map(|import| format!("runner:plugin/{import}@0.1.4")).collect();

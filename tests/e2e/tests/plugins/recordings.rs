@@ -15,7 +15,7 @@ use runner_core::pipeline::PolicyEngine;
 use runner_core::terms::Step;
 use runner_devkit::recording::{self, FileRecorder, Recording};
 use runner_harness::{Finished, Node, Scratch, Spawned, Tls, compiled_cache, compiled_plugins, guest, newest};
-use runner_host::{PluginConfig, PluginSource, Plugins, StandalonePlugin};
+use runner_host::{Loading, PluginConfig, PluginSource, Plugins, StandalonePlugin};
 use serde_json::{Value, json};
 
 /// The longest time for a join: the machine may be busy with other tests, and a Python guest may have to be compiled
@@ -212,7 +212,8 @@ async fn record(folder: &Path, settings: Value) -> (Recording, String) {
     let recorder = Arc::new(FileRecorder::start(&file, "a-run").expect("it can be written"));
     let seen = Arc::new(Seen::default());
     let (configs, cache) = (vec![asker(settings)], compiled_plugins());
-    let plugins = Plugins::load_recorded(configs, cache, Arc::new(World), seen.clone(), Some(recorder.clone()));
+    let loading = Loading { recorder: Some(recorder.clone()), ..Loading::new(cache, Arc::new(World), seen.clone()) };
+    let plugins = Plugins::load_with(configs, loading);
     plugins.ready().await.expect("it can be loaded");
     plugins.notify(&[Event::now(EventKind::StepStarted { step: Step::Sync })]).await;
     assert_eq!(recorder.finish(SOON), None);

@@ -21,7 +21,7 @@ use runner_devkit::scenario;
 use runner_etcd::EtcdCluster;
 use runner_harness::facts::{CANDIDATE, newcomer, view, window};
 use runner_harness::{ClientFiles, RealCluster, Scratch, Tls, compiled_plugins, newest, write_ca, write_member};
-use runner_host::{PluginConfig, PluginSource, Plugins, Role, StandalonePlugin, inspect_cached};
+use runner_host::{PluginConfig, PluginSource, Plugins, Role, StandalonePlugin, inspect};
 use runner_tls::ClientTls;
 use serde_json::{Value, json};
 
@@ -88,7 +88,7 @@ fn nothing() -> Arc<dyn CapabilityProvider> {
 #[test]
 fn each_imports_what_it_needs_and_nothing_else() {
     for (plugin, roles, capabilities) in PLUGINS {
-        let seen = inspect_cached(locate(plugin), compiled_plugins().as_deref()).unwrap_or_else(|e| panic!("{}", e.message));
+        let seen = inspect(locate(plugin), compiled_plugins().as_deref()).unwrap_or_else(|e| panic!("{}", e.message));
         assert_eq!(seen.refusals, [], "{plugin}");
         assert!(!seen.wasi && seen.checks_settings && seen.missing.is_empty(), "{plugin}: {seen:?}");
         assert_eq!(seen.roles, roles, "{plugin}");

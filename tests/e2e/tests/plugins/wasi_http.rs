@@ -10,7 +10,7 @@ use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{FaultKind, PluginFault, PolicyEngine};
 use runner_devkit::recording::{self, FileRecorder, Recording};
 use runner_harness::{SOON, Scratch, compiled_plugins, facts, guest};
-use runner_host::{Limits, PluginConfig, PluginSource, Plugins, StandalonePlugin};
+use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins, StandalonePlugin};
 use serde_json::{Value, json};
 
 use crate::capabilities::server;
@@ -56,7 +56,8 @@ async fn call_with(config: PluginConfig, provider: Arc<dyn CapabilityProvider>) 
     let file = scratch.join("decisions.jsonl");
     let recorder = Arc::new(FileRecorder::start(&file, "a-run").unwrap());
     let log = Arc::new(Log::default());
-    let plugins = Plugins::load_recorded(vec![config], compiled_plugins(), provider, log.clone(), Some(recorder.clone()));
+    let loading = Loading { recorder: Some(recorder.clone()), ..Loading::new(compiled_plugins(), provider, log.clone()) };
+    let plugins = Plugins::load_with(vec![config], loading);
     plugins.ready().await.unwrap();
     let result = plugins.check(&facts::view(), &facts::newcomer()).await.remove(0).result;
     assert_eq!(recorder.finish(SOON), None);

@@ -94,8 +94,6 @@ impl Only {
 
 const ABANDON: &str = "`runner rollback --abandon`";
 const REMOVE: &str = "`runner remove ";
-/// What earlier releases have printed.
-const REMOVE_BY_ETCDCTL: &str = "etcdctl member remove ";
 const MOVE: &str = "move ";
 const ASIDE: &str = " aside";
 
@@ -132,7 +130,7 @@ impl Remedy {
         for (at, _) in text.match_indices(ABANDON) {
             found.push((at, Self::Abandon { only: Only::said(&text[..at]) }));
         }
-        for (at, command) in text.match_indices(REMOVE).chain(text.match_indices(REMOVE_BY_ETCDCTL)) {
+        for (at, command) in text.match_indices(REMOVE) {
             let rest = &text[at + command.len()..];
             let end = rest.find(|c: char| !c.is_ascii_hexdigit()).unwrap_or(rest.len());
             if let Ok(id) = rest[..end].parse() {
@@ -191,12 +189,12 @@ fn find_standby(view: &View) -> Option<&Member> {
 }
 
 /// Returns the command with which another node takes this member's place.
-pub fn suggest_replacement(member: &str, view: Option<&View>) -> PrintedCommand {
+pub(crate) fn suggest_replacement(member: &str, view: Option<&View>) -> PrintedCommand {
     runner!("replace {member}{}", view.map(format_endpoint).unwrap_or_default()).elsewhere()
 }
 
 /// Returns the command with which a node joins this cluster.
-pub fn suggest_join(view: &View) -> PrintedCommand {
+pub(crate) fn suggest_join(view: &View) -> PrintedCommand {
     runner!("join{}", format_endpoint(view)).elsewhere()
 }
 
@@ -209,7 +207,7 @@ fn format_endpoint(view: &View) -> String {
 }
 
 /// Returns the steps that end the alarm NOSPACE, for a cluster at this revision. runner has no command for them.
-pub fn list_steps_for_full_database(revision: Option<u64>) -> [String; 3] {
+pub(crate) fn list_steps_for_full_database(revision: Option<u64>) -> [String; 3] {
     let revision = revision.map_or_else(|| "REVISION".to_owned(), |revision| revision.to_string());
     [
         format!("discard the old revisions: {}", etcdctl!("compact {revision} --physical --command-timeout=10m")),

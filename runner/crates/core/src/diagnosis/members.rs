@@ -87,7 +87,7 @@ fn explain_silence(view: &View, seen: &MemberView, error: &ClusterError, works: 
     };
     let cause = Cause::new(Severity::Warning, "member-unreachable", message).then(match error.reason {
         Reason::Tls if error.message.contains("expired") => advise_renewal_on("its node"),
-        Reason::Tls => error.advise().unwrap_or_default().to_owned(),
+        Reason::Tls => error.advise().unwrap_or_default(),
         _ => "open the way from this machine to its client port, or add a URL that leads to it to --endpoints".to_owned(),
     });
     if works.is_some() {

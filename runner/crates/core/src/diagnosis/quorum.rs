@@ -274,7 +274,7 @@ async fn explain_silence(
     {
         cause = cause.then(advise_renewal_on("that member's node"));
     } else if error.class() == Class::Fatal {
-        cause.next_steps.extend(error.advise().map(str::to_owned));
+        cause.next_steps.extend(error.advise());
     } else if known.has_fatal_fault() {
         cause = cause.then("if other members work, give their client URLs as --endpoints");
     } else if known.own.is_some() {
@@ -286,7 +286,7 @@ async fn explain_silence(
             runner!("status").elsewhere()
         ));
     } else {
-        cause.next_steps.extend(error.advise().map(str::to_owned));
+        cause.next_steps.extend(error.advise());
     }
     cause
 }

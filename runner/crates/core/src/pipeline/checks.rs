@@ -51,13 +51,13 @@ const DEFRAGMENT: &str = "one at a time and the leader last, and wait for `Finis
                           etcdctl defrag --command-timeout=10m --endpoints=URL";
 
 /// Returns the space in bytes that a member with a database of this size needs at least, to start at all.
-pub fn least_room(database: u64) -> u64 {
+pub(crate) fn least_room(database: u64) -> u64 {
     database.saturating_add(LOG_FILE)
 }
 
 /// Returns the space in bytes with which such a member can also receive the leader's database beside its own, or grow
 /// to twice the size.
-pub fn ample_room(database: u64) -> u64 {
+pub(crate) fn ample_room(database: u64) -> u64 {
     database.saturating_mul(2).saturating_add(2 * LOG_FILE)
 }
 
@@ -91,7 +91,7 @@ pub fn built_in(view: &View, plan: &JoinPlan, adoption: &Adoption, joiner: Joine
 
 /// Checks an observation of the cluster while nobody joins: whether the members' own views agree, and which large
 /// databases are half empty. Alarms and silent members are not among the findings.
-pub fn of_members(view: &View) -> Vec<Finding> {
+pub(crate) fn of_members(view: &View) -> Vec<Finding> {
     let mut findings = Vec::new();
     views_agree(view, None, &mut findings);
     for (m, status) in view.voters().filter_map(|m| Some((m, m.status.as_ref().ok()?))) {
@@ -110,7 +110,7 @@ pub fn of_members(view: &View) -> Vec<Finding> {
 
 /// Checks an observation of the cluster for the join of a worker node. A worker brings no member, so what counts is
 /// that the whole cluster is healthy. A worker can wait, so a single unhealthy voter refuses it.
-pub fn for_worker(view: &View) -> Vec<Finding> {
+pub(crate) fn for_worker(view: &View) -> Vec<Finding> {
     let mut findings = Vec::new();
     quorum_now(view, &mut findings);
     for silent in findings.iter_mut().filter(|f| f.code == "voter-silent") {
@@ -328,7 +328,7 @@ pub(crate) fn alarms(view: &View, replaced: Option<&Member>, findings: &mut Vec<
                 runner!("remove {}", alarm.member),
                 etcdctl!("alarm disarm")
             )),
-            _ => advice(reason).map(str::to_owned),
+            _ => advice(reason),
         };
         findings.push(found);
     }

@@ -101,7 +101,7 @@ impl Failure {
             Class::Retry | Class::WaitForOther | Class::Ambiguous => Outcome::Unreachable,
         };
         let mut failure = Self::new(outcome, format!("{doing}: {error}"));
-        failure.hints.extend(error.advise().map(str::to_owned));
+        failure.hints.extend(error.advise());
         failure
     }
 

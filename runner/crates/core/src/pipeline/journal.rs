@@ -129,6 +129,8 @@ pub struct JournalState {
     pub promote_intended: bool,
     /// Whether the member is known to be a voter.
     pub promoted: bool,
+    /// Whether the run has paused between its promotion and the removal of the member that it replaces.
+    pub has_paused: bool,
     /// Whether the undo has begun.
     pub undo_intended: bool,
     /// How the run ended, or `None` if it has not ended.
@@ -145,7 +147,6 @@ pub struct Journal {
     store: Box<dyn Store>,
     state: JournalState,
     place: String,
-    has_paused: bool,
 }
 
 /// The content of a journal that was only read.
@@ -199,7 +200,7 @@ pub enum JournalError {
 #[derive(Serialize, Deserialize)]
 struct Line {
     at: Timestamp,
-    /// Whether the run has paused here, as the operator asked. [`Record`] is released, so it gets no further variant.
+    /// Whether the run has paused here, as the operator asked.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     paused: bool,
     #[serde(flatten)]
@@ -250,13 +251,13 @@ impl Journal {
         check_size(path, MAX_JOURNAL_BYTES).map_err(failed)?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes).map_err(failed)?;
-        let Content { state, has_paused, good } = read(&bytes, &path.display().to_string())?;
+        let Content { state, good } = read(&bytes, &path.display().to_string())?;
         if good < bytes.len() {
             file.set_len(good as u64).map_err(failed)?;
             file.seek(SeekFrom::End(0)).map_err(failed)?;
         }
         let store = Box::new(FileStore::new(file, path, good as u64));
-        Ok(Self { store, state, place: path.display().to_string(), has_paused })
+        Ok(Self { store, state, place: path.display().to_string() })
     }
 
     /// Reads the journal in this file without changing it, for commands that do not write to it. Returns `None` if
@@ -300,10 +301,10 @@ impl Journal {
     pub fn in_memory(lines: &Arc<Mutex<Vec<u8>>>) -> Result<Self, JournalError> {
         let place = "(memory)".to_owned();
         let mut held = lines.lock().unwrap_or_else(PoisonError::into_inner);
-        let Content { state, has_paused, good } = read(&held, &place)?;
+        let Content { state, good } = read(&held, &place)?;
         held.truncate(good);
         drop(held);
-        Ok(Self { store: Box::new(MemoryStore(Arc::clone(lines))), state, place, has_paused })
+        Ok(Self { store: Box::new(MemoryStore(Arc::clone(lines))), state, place })
     }
 
     /// Returns the state of the run.
@@ -314,11 +315,6 @@ impl Journal {
     /// Writes one record and waits until it is on the disk.
     pub fn write(&mut self, record: Record) -> Result<(), JournalError> {
         self.append(record, false)
-    }
-
-    /// Whether the run has paused between its promotion and the removal of the member that it replaces.
-    pub fn has_paused(&self) -> bool {
-        self.has_paused
     }
 
     /// Records such a pause.
@@ -337,7 +333,7 @@ impl Journal {
         }
         self.store.append(&line).map_err(failed)?;
         self.state.apply(record);
-        self.has_paused |= paused;
+        self.state.has_paused |= paused;
         Ok(())
     }
 }
@@ -421,7 +417,6 @@ fn encode(line: &Line) -> Vec<u8> {
 #[derive(Debug)]
 struct Content {
     state: JournalState,
-    has_paused: bool,
     /// The length of all complete lines in bytes.
     good: usize,
 }
@@ -429,7 +424,6 @@ struct Content {
 /// Reads all records.
 fn read(bytes: &[u8], path: &str) -> Result<Content, JournalError> {
     let mut state = JournalState::default();
-    let mut has_paused = false;
     let mut good = 0;
     let mut number = 0;
     while good < bytes.len() {
@@ -438,14 +432,14 @@ fn read(bytes: &[u8], path: &str) -> Result<Content, JournalError> {
         let Some(end) = rest.iter().position(|b| *b == b'\n') else { break };
         match decode(&rest[..end]) {
             Ok(line) => {
-                has_paused |= line.paused;
+                state.has_paused |= line.paused;
                 state.apply(line.record);
             }
             Err(what) => return Err(JournalError::Damaged { path: path.to_owned(), line: number, what }),
         }
         good += end + 1;
     }
-    Ok(Content { state, has_paused, good })
+    Ok(Content { state, good })
 }
 
 fn decode(line: &[u8]) -> Result<Line, String> {

@@ -78,13 +78,6 @@ pub enum Purpose {
     Eviction,
 }
 
-impl Purpose {
-    /// Whether the run only removes a member.
-    pub fn removes(self) -> bool {
-        matches!(self, Self::Removal | Self::Eviction)
-    }
-}
-
 /// The settings of the built-in promotion gate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

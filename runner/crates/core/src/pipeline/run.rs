@@ -9,7 +9,6 @@ use tokio_util::sync::CancellationToken;
 
 use self::state::{AddState, CheckState, HistoryState, MemberState, Reports};
 use super::adoption::{self, Adoption};
-use super::findings;
 use super::journal::{Journal, JournalError, Record};
 use super::plan::workflow::{Replacement, Workflow};
 use super::proof::Candidate;
@@ -142,7 +141,7 @@ impl Run {
     /// After a pause, which may last for days, they have a say again.
     pub(super) fn is_judged(&self, view: &View) -> bool {
         let state = self.journal.state();
-        if self.journal.has_paused() {
+        if self.journal.state().has_paused {
             let is_listed = self.leaves_last().is_some_and(|old| view.get(old.id).is_some());
             return is_listed && !state.undo_intended && !self.pauses();
         }

@@ -103,7 +103,7 @@ fn set_labels(facts: &mut Value, labels: Option<&Labels>) {
 mod tests {
     use std::sync::Arc;
 
-    use crate::recording::{Limited, Recorded, RecordedPlugin, write_scenarios};
+    use crate::recording::{Limited, Recorded, RecordedPlugin, scenarios};
     use crate::scenario::of_bytes;
     use crate::scenario::situation::Situation;
     use runner_host::{Answered, Limits, Question, Role};
@@ -136,6 +136,7 @@ mod tests {
             question,
             now: situation.view.observed_at,
             change: Some(Arc::clone(&situation.change)),
+            context: Arc::clone(&situation.context),
             asked: Vec::new(),
             wasi_clock: Vec::new(),
             result: Ok(Answered::Told),
@@ -162,7 +163,7 @@ mod tests {
             let has_promotion = !facts.contains("remove") && !facts.contains("standby");
             for role in Role::ALL.into_iter().filter(|role| has_promotion || *role != Role::Promotion) {
                 let before = situate(&format!("name: a\n{FACTS}{facts}\nexpect: {{decision: allowed}}\n"), role);
-                let text = write_scenarios([(&record(&before, role), before.context.clone())]).unwrap();
+                let text = scenarios([&record(&before, role)]).unwrap();
                 let after = situate(&text, role);
                 assert_eq!((&after.change, &after.context), (&before.change, &before.context), "{text}");
                 assert!(role == Role::Notifier || after.view.list() == before.view.list(), "{text}");

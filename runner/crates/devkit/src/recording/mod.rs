@@ -1,9 +1,9 @@
 //! Recordings of runs: what the plugins were asked and answered, written beside the run's journal, and replayed later.
 
 pub use format::{FORMAT, Limited};
-pub use read::{Recorded, RecordedPlugin, Recording, read, read_with_contexts};
-pub use replay::{Replayed, replay, replay_with_context};
-pub use scenarios::{scenarios, write_scenarios};
+pub use read::{Recorded, RecordedPlugin, Recording, read};
+pub use replay::{Replayed, replay};
+pub use scenarios::scenarios;
 pub use write::FileRecorder;
 
 mod change;

@@ -59,6 +59,8 @@ pub struct Recorded {
     pub now: Timestamp,
     /// The change that the call was about, if any.
     pub change: Option<Arc<Change>>,
+    /// The change's author and the cluster's history.
+    pub context: Arc<ChangeContext>,
     /// What the plugin asked, and the answers.
     pub asked: Vec<Exchange>,
     /// What WASI's clocks showed, in nanoseconds since the call began.
@@ -73,15 +75,6 @@ pub struct Recorded {
 ///
 /// Fails if the file cannot be read, is not a recording, or was written by a version of runner with another format.
 pub fn read(path: &Path) -> Result<Recording, String> {
-    read_with_contexts(path).map(|(recording, _)| recording)
-}
-
-/// Like [`read`], and also returns the author and the history for each of the calls.
-///
-/// # Errors
-///
-/// The same as [`read`].
-pub fn read_with_contexts(path: &Path) -> Result<(Recording, Vec<Arc<ChangeContext>>), String> {
     let text = runner_core::user_file::read(path, MAX_RECORDING_SIZE)
         .map_err(|e| format!("cannot read {}: {e}", path.display()))?;
     let text = String::from_utf8_lossy(&text);
@@ -102,13 +95,12 @@ pub fn read_with_contexts(path: &Path) -> Result<(Recording, Vec<Arc<ChangeConte
     if damaged > 0 {
         reader.recording.missing.push(format!("{damaged} damaged lines"));
     }
-    Ok((reader.recording, reader.contexts))
+    Ok(reader.recording)
 }
 
 #[derive(Default)]
 struct Reader {
     recording: Recording,
-    contexts: Vec<Arc<ChangeContext>>,
     plugins: HashMap<u64, Arc<RecordedPlugin>>,
     views: HashMap<u64, Arc<View>>,
     changes: HashMap<u64, (Arc<Change>, Arc<ChangeContext>)>,
@@ -149,9 +141,7 @@ impl Reader {
                 self.windows.insert(window.id, base.into_iter().chain(window.samples).collect());
             }
             Line::Call(call) => {
-                let context = call.change.and_then(|id| Some(self.changes.get(&id)?.1.clone()));
                 let call = self.call(*call)?;
-                self.contexts.push(context.unwrap_or_default());
                 self.recording.calls.push(call);
             }
             Line::Left(Left { calls, why }) => self.recording.missing.push(format!("{calls} calls: {why}")),
@@ -172,11 +162,11 @@ impl Reader {
             Some(Role::Notifier) => Question::Notifier { events: line.events?.into() },
         };
         let plugin = self.plugins.get(&line.plugin)?.clone();
-        let change = match line.change {
-            Some(id) => Some(self.changes.get(&id)?.0.clone()),
-            None => None,
+        let (change, context) = match line.change {
+            Some(id) => self.changes.get(&id).cloned().map(|(change, context)| (Some(change), context))?,
+            None => (None, Arc::default()),
         };
         let CallLine { now, asked, wasi_clock, result, .. } = line;
-        Some(Recorded { plugin, question, now, change, asked, wasi_clock, result })
+        Some(Recorded { plugin, question, now, change, context, asked, wasi_clock, result })
     }
 }

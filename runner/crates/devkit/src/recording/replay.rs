@@ -12,7 +12,6 @@ use super::read::Recorded;
 use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse};
 use runner_config::grants::Grants;
 use runner_core::Problem;
-use runner_core::change::ChangeContext;
 use runner_core::event::NullSink;
 use runner_core::pipeline::{FaultKind, PluginFault};
 use runner_host::{Answered, CallContext, CallRecord, Exchange, Secrets, StandalonePlugin, is_credential_name};
@@ -111,19 +110,6 @@ impl CapabilityProvider for ReplayProvider {
 ///
 /// Fails if the component cannot be used, see [`StandalonePlugin::ask`].
 pub async fn replay(component: &StandalonePlugin, recorded: &Recorded) -> Result<Replayed, Problem> {
-    replay_with_context(component, recorded, Arc::default()).await
-}
-
-/// Like [`replay`], with the author and the history that the call has had.
-///
-/// # Errors
-///
-/// The same as [`replay`].
-pub async fn replay_with_context(
-    component: &StandalonePlugin,
-    recorded: &Recorded,
-    change_context: Arc<ChangeContext>,
-) -> Result<Replayed, Problem> {
     let plugin = &recorded.plugin;
     let mut limits = plugin.limits.limits();
     match &recorded.result {
@@ -152,7 +138,8 @@ pub async fn replay_with_context(
         provider: provider.clone(),
         sink: Arc::new(NullSink),
     };
-    let call = component.ask_with(recorded.change.clone(), change_context, context, recorded.question.clone()).await?;
+    let call =
+        component.ask(recorded.change.clone(), Arc::clone(&recorded.context), context, recorded.question.clone()).await?;
     let mut differences = asked_otherwise(&provider.describe_all(&recorded.asked), &provider.describe_all(&call.asked));
     let [then, now] =
         [&recorded.result, &call.result].map(|it| serde_json::from_value(provider.mask(it)).unwrap_or_else(|_| it.clone()));

@@ -1,7 +1,6 @@
 //! Makes scenario files from a recording: what a real cluster looked like becomes a test.
 
 use std::fmt::Write as _;
-use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
 
@@ -9,7 +8,6 @@ use super::change::{add_change, add_context};
 use super::plain_words::Words;
 use super::read::Recorded;
 use runner_config::capabilities::HostRequest;
-use runner_core::change::ChangeContext;
 use runner_core::cluster::{AlarmKind, MemberView, View};
 use runner_core::pipeline::{FaultKind, Newcomer, Sample, Verdict};
 use runner_host::{Answered, Exchange, Question, Secrets};
@@ -29,24 +27,19 @@ const KEPT_HEADERS: [&str; 3] = ["accept", "content-type", "runner-delay-ms"];
 /// Returns a scenario file with at most 20 calls of one plugin. Of the calls that ended in a wait, only the first and
 /// the last are included. Returns `None` if there is nothing to write.
 pub fn scenarios<'a>(calls: impl IntoIterator<Item = &'a Recorded>) -> Option<String> {
-    write_scenarios(calls.into_iter().map(|call| (call, Arc::default())))
-}
-
-/// Like [`scenarios`], with the author and the history of each call.
-pub fn write_scenarios<'a>(calls: impl IntoIterator<Item = (&'a Recorded, Arc<ChangeContext>)>) -> Option<String> {
-    let (calls, contexts): (Vec<_>, Vec<_>) = calls.into_iter().unzip();
     let calls: Vec<(usize, &Recorded)> = calls.into_iter().enumerate().collect();
     let waits = |call: &Recorded| matches!(call.result, Ok(Answered::Verdict(Verdict::Wait { .. })));
     let all_waits: Vec<usize> = calls.iter().filter(|(_, call)| waits(call)).map(|(n, _)| *n).collect();
     let (first, last) = (all_waits.first().copied(), all_waits.last().copied());
     let kept = calls.iter().filter(|(n, call)| !waits(call) || Some(*n) == first || Some(*n) == last);
-    let written: Vec<String> = kept.take(MOST).filter_map(|(n, call)| scenario(n + 1, call, &contexts[*n])).collect();
+    let written: Vec<String> = kept.take(MOST).filter_map(|(n, call)| scenario(n + 1, call)).collect();
     (!written.is_empty()).then(|| written.join("---\n"))
 }
 
 /// Returns the scenario of one call, or `None` if it cannot be written: whether a call takes too long depends on the
 /// machine.
-fn scenario(number: usize, call: &Recorded, context: &ChangeContext) -> Option<String> {
+fn scenario(number: usize, call: &Recorded) -> Option<String> {
+    let context = &*call.context;
     let mut parts: Vec<(&str, Value)> = Vec::new();
     parts.push(("name", format!("call {number}: {}", call.question.name()).into()));
     parts.push(("now", call.now.to_string().into()));

@@ -151,7 +151,7 @@ impl Trial<'_> {
                 sink: heard.clone(),
             };
             let call = component
-                .ask_with(
+                .ask(
                     Some(Arc::clone(change)),
                     Arc::new(select_metrics(&situation.context, &config.terms.metrics)),
                     context,

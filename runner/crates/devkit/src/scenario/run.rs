@@ -93,7 +93,7 @@ impl Play<'_> {
             provider: calls,
             sink: self.heard.clone(),
         };
-        self.plugin.ask_with(self.change.clone(), Arc::clone(&self.change_context), context, question).await
+        self.plugin.ask(self.change.clone(), Arc::clone(&self.change_context), context, question).await
     }
 
     /// Whether the plugin accepts the scenario's settings. In a run, a plugin that does not is asked nothing else.

@@ -28,7 +28,7 @@ async fn tell(plugin: &StandalonePlugin, wasi_clock: &[u64], wasi_seed: Option<[
         provider: Arc::new(NoCapabilities),
         sink: Arc::new(Seen::default()),
     };
-    plugin.ask(context, Question::Notifier { events: Arc::new([event]) }).await.unwrap()
+    plugin.ask(None, Arc::default(), context, Question::Notifier { events: Arc::new([event]) }).await.unwrap()
 }
 
 #[tokio::test]

@@ -128,7 +128,7 @@ async fn newer_methods_and_resources_are_filled_too() {
       (export "[method]member.colour" (func (param "self" (borrow $member)) (result string)))
       (export "region" (type (sub resource)))))"#;
     let config = files.component("newer", &notifier(imports, "", "", "(call $ok)"));
-    let mut description = inspect(&config.path).unwrap();
+    let mut description = inspect(&config.path, None).unwrap();
     description.missing.sort();
     let newer = ["runner:plugin/facts@0.1.7#[method]member.colour", "runner:plugin/facts@0.1.7#region"];
     assert_eq!(description.missing, newer);
@@ -140,15 +140,15 @@ async fn newer_methods_and_resources_are_filled_too() {
 async fn inspect_describes_what_it_can_and_refuses_the_rest() {
     let files = Files::new();
     // This must also work from inside a runtime.
-    let good = inspect(files.component("good", &good()).path).unwrap();
+    let good = inspect(files.component("good", &good()).path, None).unwrap();
     assert_eq!((good.roles.as_slice(), good.refusals.as_slice()), (&[Role::Notifier][..], &[][..]));
     assert!(good.to_string().ends_with("This runner can use it.\n"), "{good}");
 
-    let none = inspect(files.component("none", "(component)").path).unwrap();
+    let none = inspect(files.component("none", "(component)").path, None).unwrap();
     assert_eq!(none.refusals.len(), 1);
     assert!(none.to_string().contains("This runner refuses it: the plugin has none of the roles"), "{none}");
 
-    let error = inspect(files.write("core.wasm", &wat::parse_str("(module)").unwrap())).unwrap_err();
+    let error = inspect(files.write("core.wasm", &wat::parse_str("(module)").unwrap()), None).unwrap_err();
     assert_eq!(error.message, "plugin `core` is a core module, not a component");
 }
 

@@ -54,7 +54,7 @@ impl Nodes {
             severity,
             code: error.code().to_owned(),
             message: format!("{meaning}: {error}"),
-            remedy: Some(error.hint().to_owned()),
+            remedy: Some(error.hint()),
             member: None,
         }
     }

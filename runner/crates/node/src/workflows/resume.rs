@@ -66,7 +66,7 @@ pub async fn run(args: &WhichRun, policy: Option<GivenPolicy>, host: &dyn Host) 
     }
     // A run pauses once. Only `kubeadm-join` can ask for that again.
     if let Some(proof) = &mut run_config.node_proof {
-        proof.terms.pauses &= !journal.has_paused();
+        proof.terms.pauses &= !journal.state().has_paused;
     }
     let judged = journal.state().promoted || journal.state().undo_intended;
     if operation == Operation::Resume && !judged {

@@ -49,13 +49,13 @@ fn a_bundle_is_the_same_bytes_each_time_and_holds_what_was_verified() {
     let (scratch, store, entry) = store();
     let write = |name: &str| {
         let file = scratch.path().join(name);
-        Bundle::collect(&store, &[], Some(b"policy".to_vec())).unwrap().write(&file).unwrap();
+        Bundle::collect(&store, &[], Vec::new(), Some(b"policy".to_vec())).unwrap().write(&file).unwrap();
         std::fs::read(file).unwrap()
     };
     assert_eq!(write("a"), write("b"));
-    assert!(matches!(Bundle::collect(&store, &["other".into()], None), Err(SupplyError::NotLocked(_))));
+    assert!(matches!(Bundle::collect(&store, &["other".into()], Vec::new(), None), Err(SupplyError::NotLocked(_))));
     std::fs::write(store.component_path(&entry), component("other")).unwrap();
-    assert!(matches!(Bundle::collect(&store, &[], None), Err(SupplyError::ComponentChanged { .. })));
+    assert!(matches!(Bundle::collect(&store, &[], Vec::new(), None), Err(SupplyError::ComponentChanged { .. })));
 }
 
 #[test]

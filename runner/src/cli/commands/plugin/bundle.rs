@@ -37,7 +37,9 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let (bundle, names) = match (&artifact, &args.policy) {
         (Some(reference), _) => collect_signed(reference, &args, context).await?,
         (None, Some(path)) => with_names(collect_with_policy(&absolute(path.clone()), &args, context)?),
-        (None, None) => with_names(Bundle::collect(&args.store.existing(&context.defaults)?, &args.names, None)?),
+        (None, None) => {
+            with_names(Bundle::collect(&args.store.existing(&context.defaults)?, &args.names, Vec::new(), None)?)
+        }
     };
     if names.is_empty() && args.policy.is_none() {
         return Err(Failure::bad_input("no plugin is accepted, so there is nothing to bundle")
@@ -84,7 +86,7 @@ fn collect_with_policy(path: &Path, args: &Args, context: &Context) -> Result<Bu
             .print_warning(&format!("the bundle lacks {file}, which is not below the policy's directory: copy it yourself"));
     }
     let mut bundle = match store {
-        Some(store) => Bundle::collect_with_versions(&store, &args.names, needs.accepted, Some(policy))?,
+        Some(store) => Bundle::collect(&store, &args.names, needs.accepted, Some(policy))?,
         None => Bundle::of_policy(policy),
     };
     bundle

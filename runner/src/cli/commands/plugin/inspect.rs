@@ -26,7 +26,7 @@ pub(in crate::cli) struct Args {
 pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
     let defaults = &context.defaults;
     let path = resolver::locate(&args.file, &args.store.to_absolute(), defaults)?.path;
-    let mut description = plugins::inspect_cached(&path, defaults.plugin_cache().as_deref()).map_err(Failure::bad_input)?;
+    let mut description = plugins::inspect(&path, defaults.plugin_cache().as_deref()).map_err(Failure::bad_input)?;
     if let Some(policy) = &args.policy {
         // A store that cannot be read has none of the policy's entries.
         let store = args.store.open(defaults).unwrap_or_default();

@@ -32,7 +32,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let component = supply::read_file(&args.file, plugins::MAX_SIZE, "the component")?;
     // Refuses to push a component that runner could not use.
     let cache = context.defaults.plugin_cache();
-    let description = plugins::inspect_cached(&args.file, cache.as_deref()).map_err(Failure::bad_input)?;
+    let description = plugins::inspect(&args.file, cache.as_deref()).map_err(Failure::bad_input)?;
     if let Some(refused) = description.refusals.first() {
         let mut failure = Failure::bad_input(format!("{} {}", args.file.display(), refused.reason));
         failure.hints.clone_from(&refused.hints);

@@ -5,11 +5,10 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use runner_core::change::ChangeContext;
 use runner_core::pipeline::Failure;
 use runner_core::{runner, user_file};
 use runner_devkit::recording;
-use runner_devkit::recording::{Recorded, RecordedPlugin, Recording, read_with_contexts, replay_with_context};
+use runner_devkit::recording::{Recorded, RecordedPlugin, Recording, read, replay, scenarios};
 use runner_host::{Builtin, StandalonePlugin, digest_of};
 use runner_node::policy::builtins;
 use runner_node::state::{RecordingFile, StateDir};
@@ -68,14 +67,14 @@ struct CallDifference {
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let Some(run) = &args.run else { return list(&args.state, context) };
     let file = find(&args.state, run, context)?;
-    let (recording, contexts) = read_with_contexts(&file).map_err(Failure::bad_input)?;
+    let recording = read(&file).map_err(Failure::bad_input)?;
     if let Some(folder) = &args.scenarios {
-        return write_scenarios(&recording, &contexts, folder, context);
+        return write_scenarios(&recording, folder, context);
     }
     let components = components(&recording, &args.plugin, file.parent().unwrap_or(&file), context)?;
     let mut all = Vec::new();
     for (plugin, component) in components {
-        all.push(ask_again(&recording, &contexts, &plugin, component, context.defaults.plugin_cache()).await?);
+        all.push(ask_again(&recording, &plugin, component, context.defaults.plugin_cache()).await?);
     }
     show(&recording, &all, context);
     let same = all.iter().all(|plugin| plugin.differences.is_empty());
@@ -83,20 +82,15 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
 }
 
 /// Writes a scenario file for each plugin. Fails if a file already exists, as it may have been edited.
-fn write_scenarios(
-    recording: &Recording,
-    contexts: &[Arc<ChangeContext>],
-    folder: &Path,
-    context: &Context,
-) -> CommandResult {
+fn write_scenarios(recording: &Recording, folder: &Path, context: &Context) -> CommandResult {
     let cannot = |path: &Path, e: &std::io::Error| Failure::bad_input(format!("cannot write {}: {e}", path.display()));
     std::fs::create_dir_all(folder).map_err(|e| cannot(folder, &e))?;
     let mut names: Vec<&str> = recording.calls.iter().map(|call| call.plugin.name.as_str()).collect();
     names.sort_unstable();
     names.dedup();
     for name in names {
-        let calls = recording.calls.iter().zip(contexts.iter().cloned()).filter(|(call, _)| call.plugin.name == name);
-        let Some(text) = runner_devkit::recording::write_scenarios(calls) else { continue };
+        let calls = recording.calls.iter().filter(|call| call.plugin.name == name);
+        let Some(text) = scenarios(calls) else { continue };
         let file = folder.join(format!("{}.yaml", name.replace('/', "-")));
         let mut new = std::fs::OpenOptions::new()
             .write(true)
@@ -195,7 +189,6 @@ fn components(
 
 async fn ask_again(
     recording: &Recording,
-    contexts: &[Arc<ChangeContext>],
     plugin: &Arc<RecordedPlugin>,
     component: PathBuf,
     cache: Option<PathBuf>,
@@ -219,7 +212,7 @@ async fn ask_again(
     let is_its = |call: &Recorded| call.plugin.name == plugin.name && call.plugin.digest == plugin.digest;
     for (n, call) in recording.calls.iter().enumerate().filter(|(_, call)| is_its(call)) {
         outcomes.calls += 1;
-        let differences = match replay_with_context(&loaded, call, Arc::clone(&contexts[n])).await {
+        let differences = match replay(&loaded, call).await {
             Ok(replayed) => replayed.differences,
             Err(refused) => vec![refused.message],
         };

@@ -43,8 +43,8 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let mut change = store.change()?;
     progress(context)(&format!("verifying and compiling the contents of {}", args.file.display()));
     let (file, cache) = (args.file.clone(), context.defaults.plugin_cache());
-    let reading = tokio::task::spawn_blocking(move || Loaded::read_with_files(&file, key.as_ref(), cache.as_deref()));
-    let (loaded, files) = reading.await.map_err(|e| Failure::bad_input(format!("the bundle could not be read: {e}")))??;
+    let reading = tokio::task::spawn_blocking(move || Loaded::read(&file, key.as_ref(), cache.as_deref()));
+    let loaded = reading.await.map_err(|e| Failure::bad_input(format!("the bundle could not be read: {e}")))??;
     args.check_digest(loaded.digest)?;
     if let (Some(path), None) = (&args.policy, &loaded.policy) {
         return Err(Failure::bad_input(format!("the bundle has no policy to write to {}", path.display())));
@@ -57,7 +57,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         context.printer.say(Difference { old, new: &candidate.entry }.to_string().trim_end());
     }
     let pending = match (&args.policy, &loaded.policy) {
-        (Some(path), Some(policy)) => bundled::list_pending(path, policy, &files)?,
+        (Some(path), Some(policy)) => bundled::list_pending(path, policy, &loaded.files)?,
         _ => Vec::new(),
     };
     let replacements: String = pending.iter().filter_map(describe_replacement).collect();

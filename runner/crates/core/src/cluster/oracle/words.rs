@@ -113,7 +113,7 @@ pub(super) fn fix(situation: &Situation, change: &Change, answer: Answer) -> Opt
             Some("join another node first".to_owned())
         }
         (Reason::LearnerNotReady, _) => Some("wait until it has caught up".to_owned()),
-        (reason, _) => advice(reason).map(str::to_owned),
+        (reason, _) => advice(reason),
     }
 }
 

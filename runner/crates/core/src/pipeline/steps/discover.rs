@@ -45,7 +45,7 @@ impl Action for Discover {
             }
         };
         let unusable = view.silent.iter().map(|error| Finding {
-            remedy: error.advise().map(str::to_owned),
+            remedy: error.advise(),
             ..Finding::warning("endpoint-silent", format!("a given endpoint cannot be used: {error}"))
         });
         findings::tell_all(run, &unusable.collect::<Vec<_>>(), &mut Counts::default());

@@ -91,7 +91,7 @@ fn describe_question(run: &Run, view: &View) -> (Arc<View>, Newcomer) {
     let mut view = View::clone(&run.joined_cluster(&Arc::new(view.clone())));
     let added = run.ours(&view.list()).filter(|_| run.journal.state().adopted.is_none());
     // After a pause that member votes. A view without its leader would look like a cluster that has none.
-    let is_hidden_voter = run.journal.has_paused() && view.leader != added;
+    let is_hidden_voter = run.journal.state().has_paused && view.leader != added;
     view.members.retain(|seen| Some(seen.member.id) != added || (seen.member.voter() && !is_hidden_voter));
 
     let newcomer = match run.workflow.adds_member() {

@@ -83,7 +83,7 @@ pub fn build(
     let took = start.elapsed();
     say(&format!("compiling {} for this machine ...", project.name));
     let start = Instant::now();
-    let mut description = runner_host::inspect_cached(&unfinished, cache)?;
+    let mut description = runner_host::inspect(&unfinished, cache)?;
     let compiled = start.elapsed();
     keeps_promises(project, &description)?;
     put(&unfinished, place)?;
