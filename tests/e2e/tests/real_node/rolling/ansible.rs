@@ -133,3 +133,22 @@ pub(super) async fn run(scene: &Scene, arguments: &[&str]) -> Finished {
     println!("$ ansible-playbook {}\n{}{}", arguments.join(" "), ended.stdout, ended.stderr);
     ended
 }
+
+/// Only a cluster's first node has `super-admin.conf`, so kube-vip could not start with it on a successor.
+#[tokio::test]
+#[ignore = "cargo xtask node"]
+async fn the_guides_tasks_give_kube_vip_a_kubeconfig_that_a_successor_has() {
+    let scratch = Scratch::new();
+    let manifest = scratch.write("manifests/kube-vip.yaml", "hostPath: {path: /etc/kubernetes/super-admin.conf}\n");
+    let tasks = read_fenced("ansible.md", "Prepare each successor", "yaml").remove(0);
+    scratch.write("prepare.yml", tasks.replace("/etc/kubernetes", &scratch.path().display().to_string()));
+    let play = json!([{
+        "hosts": "localhost", "gather_facts": false, "vars": { "old_node": "localhost", "node": "localhost" },
+        "tasks": [{ "import_tasks": "prepare.yml" }],
+    }]);
+
+    let mut command = Command::new(target_dir().join("tools/ansible/bin/ansible-playbook"));
+    command.arg(scratch.write("play.yml", play.to_string())).env("ANSIBLE_HOME", scratch.path()).env("LC_ALL", "C.UTF-8");
+    Spawned::start(command).finish(SOON).await.expect_code(0);
+    assert_eq!(fs::read_to_string(manifest).unwrap(), "hostPath: {path: /etc/kubernetes/admin.conf}\n");
+}
