@@ -44,7 +44,7 @@ impl SystemProvider {
     }
 
     /// A provider with this context, which finds the addresses of HTTP servers with this resolver.
-    pub fn with_resolver(context: HostContext, resolver: Arc<dyn Resolve>) -> Self {
+    pub(crate) fn with_resolver(context: HostContext, resolver: Arc<dyn Resolve>) -> Self {
         let kubernetes = Kubernetes::new(context.kubeconfig.clone());
         Self { context, kubernetes, http: Http::new(resolver), secrets: Secrets::default() }
     }

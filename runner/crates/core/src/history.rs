@@ -33,7 +33,7 @@ mod tests;
 pub const MAX_ENTRIES: u64 = 500;
 
 /// The most bytes of one entry, as JSON.
-pub const MAX_ENTRY_BYTES: usize = 8 << 10;
+pub(crate) const MAX_ENTRY_BYTES: usize = 8 << 10;
 
 /// How many keys are read to find the last change.
 const RECENT_KEYS: usize = 8;

@@ -66,12 +66,12 @@ impl Distribution {
     }
 
     /// Returns the built-in plugin of this name, if any.
-    pub fn own_plugin(&self, name: &str) -> Option<Embedded> {
+    pub(crate) fn own_plugin(&self, name: &str) -> Option<Embedded> {
         self.plugins.iter().find(|(own, _)| *own == name).map(|(_, embedded)| *embedded)
     }
 
     /// Returns the names of the built-in plugins.
-    pub fn own_plugins(&self) -> impl Iterator<Item = &'static str> {
+    pub(crate) fn own_plugins(&self) -> impl Iterator<Item = &'static str> {
         self.plugins.iter().map(|(name, _)| *name)
     }
 }

@@ -16,6 +16,6 @@ pub(crate) fn locate_component(folder: &Path, source: impl AsRef<Path>) -> PathB
 }
 
 /// Whether two paths lead to one file, as far as that can be told.
-pub fn is_same_file(one: &Path, other: &Path) -> bool {
+pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
     one == other || one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
 }

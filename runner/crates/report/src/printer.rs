@@ -87,7 +87,7 @@ impl Style {
     }
 
     /// Makes text cyan, for steps under way and for hints.
-    pub fn cyan(self, text: &str) -> String {
+    pub(crate) fn cyan(self, text: &str) -> String {
         self.dress(text, console::Style::new().cyan())
     }
 

@@ -9,13 +9,13 @@ use runner_core::text::one_line;
 const LONGEST: usize = 2_000;
 
 /// Returns one line of harmless text, see [`one_line`], cut to the longest that is shown.
-pub fn sanitize(text: &str) -> String {
+pub(crate) fn sanitize(text: &str) -> String {
     one_line(&render_plainly(text), LONGEST)
 }
 
 /// Returns harmless text line by line, for messages that may have several lines. Drops empty lines at the end, and
 /// keeps at most `most` lines.
-pub fn sanitize_lines(text: &str, most: usize) -> Vec<String> {
+pub(crate) fn sanitize_lines(text: &str, most: usize) -> Vec<String> {
     let mut lines: Vec<String> = text.trim_end().split('\n').take(most.saturating_add(1)).map(sanitize).collect();
     if lines.len() > most {
         lines.truncate(most);
@@ -26,7 +26,7 @@ pub fn sanitize_lines(text: &str, most: usize) -> Vec<String> {
 
 /// Converts text to ASCII, for terminals that show nothing else: characters with an equivalent are replaced by it, all
 /// others by `?`.
-pub fn to_ascii(text: &str) -> String {
+pub(crate) fn to_ascii(text: &str) -> String {
     let mut ascii = String::with_capacity(text.len());
     for c in text.chars() {
         match c {
@@ -116,7 +116,7 @@ fn split_words(text: &str) -> Vec<&str> {
 }
 
 /// Joins the items by commas and breaks them into lines. A break falls only between items.
-pub fn wrap_items(items: &[String], width: usize) -> Vec<String> {
+pub(crate) fn wrap_items(items: &[String], width: usize) -> Vec<String> {
     // Spaces within an item are made non-breaking until the lines are made.
     let glued: Vec<String> = items.iter().map(|item| item.replace(' ', "\u{a0}")).collect();
     wrap(&glued.join(", "), width).iter().map(|line| line.replace('\u{a0}', " ")).collect()
@@ -150,7 +150,7 @@ pub fn pad(text: &str, width: usize) -> String {
 }
 
 /// Pads text with spaces on the left.
-pub fn pad_left(text: &str, width: usize) -> String {
+pub(crate) fn pad_left(text: &str, width: usize) -> String {
     format!("{}{text}", " ".repeat(width.saturating_sub(measure_text_width(text))))
 }
 

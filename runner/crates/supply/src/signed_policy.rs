@@ -99,7 +99,7 @@ impl PolicyDocument {
     }
 
     /// Lists each component's digest once.
-    pub fn list_digests(&self) -> BTreeSet<Digest> {
+    pub(crate) fn list_digests(&self) -> BTreeSet<Digest> {
         self.components.iter().map(|component| component.digest).collect()
     }
 }

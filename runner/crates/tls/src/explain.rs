@@ -33,7 +33,7 @@ impl Explainer {
     }
 
     /// Adds a client certificate. `signed_by_ca`: whether the CA signed it.
-    pub fn with_client_certificate(self, cert: &Path, signed_by_ca: bool) -> Self {
+    pub(crate) fn with_client_certificate(self, cert: &Path, signed_by_ca: bool) -> Self {
         Self { client: Some(cert.into()), client_signed_by_ca: signed_by_ca, ..self }
     }
 

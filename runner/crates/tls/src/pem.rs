@@ -80,7 +80,7 @@ pub fn check_validity(cert: &CertificateDer<'_>, path: &Path) -> Result<(), TlsE
 /// # Errors
 ///
 /// If none is in date: why the first is not.
-pub fn in_date(certs: Vec<CertificateDer<'static>>, path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+pub(crate) fn in_date(certs: Vec<CertificateDer<'static>>, path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let mut first = None;
     let mut valid = Vec::new();
     for cert in certs {
@@ -98,7 +98,7 @@ pub fn in_date(certs: Vec<CertificateDer<'static>>, path: &Path) -> Result<Vec<C
 
 /// Whether others accept certificates that this one has signed (`CheckSignatureFrom`, crypto/x509/x509.go): it is a CA's
 /// or older than version 3, which introduced that mark, and its key usage, if it has one, permits it.
-pub fn may_sign(cert: &X509Certificate<'_>) -> bool {
+pub(crate) fn may_sign(cert: &X509Certificate<'_>) -> bool {
     let signs = |usage: Option<BasicExtension<&KeyUsage>>| usage.is_none_or(|usage| usage.value.key_cert_sign());
     (cert.is_ca() || cert.version() != X509Version::V3) && cert.key_usage().is_ok_and(signs)
 }

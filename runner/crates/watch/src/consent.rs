@@ -20,7 +20,7 @@ pub struct Consent {
 impl Consent {
     /// Waits until a Node says no, and returns why. A Node that cannot be read says nothing: an API server often fails some
     /// requests just when a control-plane node is lost.
-    pub async fn withdrawn(&self) -> String {
+    pub(crate) async fn withdrawn(&self) -> String {
         loop {
             sleep(MAX_NODE_AGE).await;
             if let Some(why) = self.refusal(|why| !matches!(why, LeftAlone::Unknown(_))).await {

@@ -207,11 +207,11 @@ impl JoinLine {
 
     pub(crate) fn read_discovery(&self) -> Discovery {
         let hashes = self.values("discovery-token-ca-cert-hash").flat_map(|list| list.split(','));
-        let mut discovery = Discovery::default();
-        discovery.endpoint = self.operands.first().cloned();
-        discovery.ca_hashes = hashes.filter(|hash| !hash.is_empty()).map(str::to_owned).collect();
-        discovery.kubeconfig = self.last_value("discovery-file").map(str::to_owned);
-        discovery
+        Discovery {
+            endpoint: self.operands.first().cloned(),
+            ca_hashes: hashes.filter(|hash| !hash.is_empty()).map(str::to_owned).collect(),
+            kubeconfig: self.last_value("discovery-file").map(str::to_owned),
+        }
     }
 
     pub(crate) fn read_api_port(&self) -> Option<u16> {

@@ -105,7 +105,7 @@ impl PromotionArgs {
         let cluster = entry.map_or_else(|| self.cluster.clone(), |entry| self.cluster.of_entry(entry));
         let kubernetes = cluster.kubernetes.settings(&defaults, "", false)?;
         let mut request = PolicyRequest {
-            spec: self.limits.to_spec(None),
+            spec: self.limits.to_spec(),
             watch: self.watch.clone(),
             is_external: true,
             // Backups are told apart by the cluster's id, which is the same for clusters that began with the same flags.

@@ -57,7 +57,7 @@ impl Target {
     }
 
     /// Whether the operator's `host:port` names this host and port, with or without TLS.
-    pub fn is_named_by(&self, granted: &str) -> bool {
+    pub(crate) fn is_named_by(&self, granted: &str) -> bool {
         Self::parse(&format!("http://{granted}")).is_ok_and(|other| other.is_at(self))
     }
 

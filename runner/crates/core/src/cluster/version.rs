@@ -15,7 +15,7 @@ pub struct Version {
 
 impl Version {
     /// The newest release line that runner is tested with.
-    pub const NEWEST_TESTED_LINE: (u32, u32) = (3, 7);
+    pub(crate) const NEWEST_TESTED_LINE: (u32, u32) = (3, 7);
 
     /// Parses `3.5.16`, `v3.5.16` or `3.7.0-rc.1`. Returns `None` for anything else.
     pub fn parse(text: &str) -> Option<Self> {

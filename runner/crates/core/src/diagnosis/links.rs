@@ -57,7 +57,7 @@ impl Links {
     }
 
     /// Returns how many of the `alive` voters may be lost in the worst case, or `None` if they cannot elect a leader.
-    pub fn count_tolerance(&self, alive: &[MemberId], voters: usize) -> Option<usize> {
+    pub(crate) fn count_tolerance(&self, alive: &[MemberId], voters: usize) -> Option<usize> {
         if self.broken.is_empty() || alive.len() > MAX_VOTERS {
             return alive.len().checked_sub(quorum(voters));
         }

@@ -11,7 +11,7 @@ const REQUIREMENT_OUTCOMES: [&str; 2] = ["required", LIFTED_OUTCOME];
 
 impl ClusterHistory {
     /// Returns the entry that the history lacks about these stored policies. The history must be whole, and not newer than they are.
-    pub fn find_policy_difference(&self, stored: &[PolicyId], list: &MemberList) -> Option<HistoryEntry> {
+    pub(crate) fn find_policy_difference(&self, stored: &[PolicyId], list: &MemberList) -> Option<HistoryEntry> {
         // An entry that cannot be read may be about any policy.
         if !self.unreadable.is_empty() {
             return None;

@@ -121,7 +121,7 @@ impl Window {
     /// Returns how long to wait before the next sample: the gate's interval, or less if the missing samples fit into the
     /// time for which the learner still has to be steady. With the interval alone, every join would wait longer than
     /// required.
-    pub fn next_sample(&self, gate: &Gate) -> Duration {
+    pub(crate) fn next_sample(&self, gate: &Gate) -> Duration {
         let Some(((first, count), last)) = self.stretch(gate).zip(self.samples.back()) else { return gate.interval };
         let lasted = Duration::try_from(last.at.duration_since(first.at)).unwrap_or_default();
         let left = gate.stability.saturating_sub(lasted);

@@ -56,7 +56,7 @@ impl Waits {
     }
 
     /// Reads it off the metrics of a learner that does not answer clients.
-    pub fn by_metrics(metrics: &MemberMetrics, committed: u64) -> Self {
+    pub(crate) fn by_metrics(metrics: &MemberMetrics, committed: u64) -> Self {
         if committed <= REFUSES {
             return Self::No;
         }

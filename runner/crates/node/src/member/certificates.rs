@@ -34,11 +34,13 @@ impl NodeMember {
         let is_its =
             |pki: &Pki| pki.server().0 == tls.server_cert && pki.peer().0 == tls.peer_cert && pki.ca_cert() == tls.ca;
         Some(tls.server_cert.ancestors().map(open).find(is_its).unwrap_or_else(|| {
-            let mut files = GivenFiles::default();
-            files.ca = Some(tls.ca.clone());
-            files.peer_ca.clone_from(&tls.peer_ca);
-            files.server = Some((tls.server_cert.clone(), tls.server_key.clone()));
-            files.peer = Some((tls.peer_cert.clone(), tls.peer_key.clone()));
+            let files = GivenFiles {
+                ca: Some(tls.ca.clone()),
+                peer_ca: tls.peer_ca.clone(),
+                server: Some((tls.server_cert.clone(), tls.server_key.clone())),
+                peer: Some((tls.peer_cert.clone(), tls.peer_key.clone())),
+                ..GivenFiles::default()
+            };
             open(&tls.server_cert).with_files(files)
         }))
     }

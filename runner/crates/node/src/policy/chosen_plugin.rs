@@ -141,7 +141,7 @@ impl ChosenPlugin {
     }
 
     /// Makes the plugin one that is asked but not obeyed, unless a profile makes it mandatory.
-    pub fn apply_override(&mut self) {
+    pub(crate) fn apply_override(&mut self) {
         if self.mandatory.is_none() {
             self.mode = Mode::Monitor;
         }

@@ -63,14 +63,14 @@ impl PolicySource {
 
     /// Returns the standing files, also with the ending `.yml`, unless they certainly do not exist. One that cannot be read must not
     /// be passed over.
-    pub fn list_standing(&self) -> Vec<PathBuf> {
+    pub(crate) fn list_standing(&self) -> Vec<PathBuf> {
         let is_absent =
             |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
         let places = self.standing.iter().flat_map(|path| [path.clone(), path.with_extension("yml")]);
         places.filter(|path| !is_absent(path)).collect()
     }
 
-    pub fn take_stamp(&self) -> Stamp {
+    pub(crate) fn take_stamp(&self) -> Stamp {
         let read = |path: &Path| path.is_file().then(|| user_file::read(path, MAX_SIZE).ok()).flatten();
         let files = self.list_files().into_iter().map(|path| (path.clone(), read(&path).map(|bytes| Digest::of(&bytes))));
         let describe = |path: &Path| path.metadata().ok().map(|it| (it.ino(), it.size(), it.ctime(), it.ctime_nsec()));

@@ -24,7 +24,7 @@ pub fn resolve(source: &Path, folder: &Path, store: Option<&Store>) -> Result<Ve
 }
 
 /// Does the same for an entry of a policy or a profile, whose `digest` selects one of the accepted versions.
-pub fn resolve_entry(entry: &Plugin, folder: &Path, store: Option<&Store>) -> Result<Vec<Resolved>, Failure> {
+pub(crate) fn resolve_entry(entry: &Plugin, folder: &Path, store: Option<&Store>) -> Result<Vec<Resolved>, Failure> {
     let source = &entry.source.0;
     let found = resolve(Path::new(source), folder, store)?;
     let Some(pin) = &entry.digest else { return Ok(found) };

@@ -175,7 +175,7 @@ impl PolicySet {
     }
 
     /// Returns why stored policies cannot be used, apart from those that a change would fetch. Also says whether there are such.
-    pub fn list_obstacles(&self) -> (Vec<Failure>, bool) {
+    pub(crate) fn list_obstacles(&self) -> (Vec<Failure>, bool) {
         let (unfetched, others): (Vec<_>, Vec<_>) = self.sources.stored.unusable.iter().partition(|it| it.is_unfetched);
         (others.into_iter().map(|unusable| unusable.refusal.clone()).collect(), !unfetched.is_empty())
     }

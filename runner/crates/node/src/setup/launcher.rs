@@ -63,7 +63,7 @@ impl ChosenLauncher {
 
     /// Returns the data directory if runner may write a member's files into it: not for an etcd that the operator starts, nor
     /// for one with its log elsewhere.
-    pub fn own_data_dir(&self) -> Option<&Path> {
+    pub(crate) fn own_data_dir(&self) -> Option<&Path> {
         self.member().filter(|member| member.wal_dir().is_none()).map(|member| member.data_dir.as_path())
     }
 

@@ -15,7 +15,7 @@ use crate::urls::host;
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns the addresses from which this node connects to these URLs. Sends nothing to them.
-pub async fn list_sources(urls: &[String]) -> Vec<IpAddr> {
+pub(crate) async fn list_sources(urls: &[String]) -> Vec<IpAddr> {
     let find = async |url: &String| {
         let Ok(Ok(addresses)) = timeout(LOOKUP_TIMEOUT, lookup_host((host(url), 0))).await else { return Vec::new() };
         addresses.filter_map(|address| source_toward(address.ip()).ok()).collect()

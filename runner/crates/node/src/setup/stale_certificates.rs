@@ -21,7 +21,7 @@ const KUBEADM_FILES: [(&str, &str, &[&str]); 3] = [
 const SUFFIX: &str = ".old";
 
 /// Sets aside kubeadm's certificates that lack one of these hosts. Returns a sentence for the operator if there were any.
-pub fn set_aside_kubeadms(kubernetes: &Path, hosts: &[String]) -> Result<Option<String>, Failure> {
+pub(crate) fn set_aside_kubeadms(kubernetes: &Path, hosts: &[String]) -> Result<Option<String>, Failure> {
     let mut stale = Vec::new();
     for (certificate, ca_key, others) in KUBEADM_FILES {
         if kubernetes.join(ca_key).exists() && lacks_host(&kubernetes.join(certificate), hosts) {
@@ -33,7 +33,7 @@ pub fn set_aside_kubeadms(kubernetes: &Path, hosts: &[String]) -> Result<Option<
 }
 
 /// Does the same for the member's certificates that runner has issued. Their keys are used again.
-pub fn set_aside_own(pki: &Pki, client_hosts: &[String], peer_hosts: &[String]) -> Result<Option<String>, Failure> {
+pub(crate) fn set_aside_own(pki: &Pki, client_hosts: &[String], peer_hosts: &[String]) -> Result<Option<String>, Failure> {
     let mut stale = Vec::new();
     for certificate in list_certificates(pki) {
         let is_stale = (certificate.path == pki.server().0 && lacks_host(&certificate.path, client_hosts))

@@ -91,7 +91,7 @@ pub fn tls_failure(error: &TlsError) -> Failure {
     }
 }
 
-pub fn pki_failure(error: &PkiError) -> Failure {
+pub(crate) fn pki_failure(error: &PkiError) -> Failure {
     let failure = Failure::bad_input(error.to_string()).hint(error.hint());
     match error {
         PkiError::FilesNeeded { .. } | PkiError::File(TlsError::Missing { .. }) => failure.hint(MEMBER_FILES_HINT),

@@ -94,7 +94,7 @@ impl MemberState {
     }
 
     /// Whether the state folder knows no member of this node, under any name.
-    pub fn knows_no_member(&self) -> bool {
+    pub(crate) fn knows_no_member(&self) -> bool {
         self.others().iter().chain([self]).all(|state| matches!(state.read_member_id(), Ok(None)))
     }
 

@@ -71,7 +71,7 @@ impl StateDir {
     }
 
     /// Returns the member of this name, or the only member on this node that has a journal.
-    pub fn the_member(&self, name: Option<String>) -> Result<String, Failure> {
+    pub(crate) fn the_member(&self, name: Option<String>) -> Result<String, Failure> {
         let folder = self.path.display();
         // A run that was refused under another name has a journal, but no member.
         let installed = self.installed_members();

@@ -41,7 +41,7 @@ impl OwnManifests {
         Self { pods }
     }
 
-    pub fn find_api_server(&self) -> Option<&StaticPod> {
+    pub(crate) fn find_api_server(&self) -> Option<&StaticPod> {
         self.pods.iter().find(|pod| pod.name == API_SERVER)
     }
 
@@ -57,7 +57,7 @@ impl OwnManifests {
     }
 
     /// Lists the API server's input files that this node lacks. A file of the image cannot be seen, and is skipped.
-    pub fn list_missing_files(&self) -> Vec<MissingFile> {
+    pub(crate) fn list_missing_files(&self) -> Vec<MissingFile> {
         let Some(server) = self.find_api_server() else { return Vec::new() };
         let mut missing = Vec::new();
         for (flag, value) in &server.flags {
@@ -94,7 +94,7 @@ impl OwnManifests {
 }
 
 /// Says which files are missing, or returns `None` if none is.
-pub fn describe_missing_files(files: &[MissingFile]) -> Option<String> {
+pub(crate) fn describe_missing_files(files: &[MissingFile]) -> Option<String> {
     let names: Vec<_> = files.iter().map(|file| format!("{} (--{})", file.path.display(), file.flag)).collect();
     (!names.is_empty()).then(|| format!("this node lacks a file that its API server needs: {}", names.join(", ")))
 }

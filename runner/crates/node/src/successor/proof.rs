@@ -135,7 +135,7 @@ fn has_lasted(pod: &StaticPod) -> bool {
 }
 
 /// Whether kubeadm's remaining phases have succeeded within the run with this id.
-pub fn has_run_remaining_phases(folder: &Folder, run: &str) -> bool {
+pub(crate) fn has_run_remaining_phases(folder: &Folder, run: &str) -> bool {
     folder.has_input(Part::Finish, run)
 }
 

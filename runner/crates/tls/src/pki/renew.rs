@@ -87,7 +87,7 @@ fn advise_foreign_renewal(path: &Path) -> String {
 
 impl Inspection {
     /// Whether the certificate has expired, or will within this time.
-    pub fn ends_within(&self, window: Duration) -> bool {
+    pub(crate) fn ends_within(&self, window: Duration) -> bool {
         Duration::try_from(self.not_after.duration_since(clock::today())).unwrap_or_default() <= window
     }
 }
@@ -108,7 +108,7 @@ impl NodeCertificate {
     ///
     /// # Errors
     /// Fails if runner has not issued the certificate, or if the CA on this node cannot sign it.
-    pub fn prepare_renewal(&self) -> Result<Option<Renewal>, Problem> {
+    pub(crate) fn prepare_renewal(&self) -> Result<Option<Renewal>, Problem> {
         let chain = pem::certificates(&self.path).map_err(explain)?;
         let cert = pem::parse(&chain[0], &self.path).map_err(explain)?;
         let usage = read_own_usage(&cert).ok_or_else(|| self.explain_foreign())?;

@@ -24,7 +24,7 @@ fn everything_that_a_policy_can_say() {
     assert_eq!(window.waivers[0].until.unwrap().0.to_string(), "2027-01-01T00:00:00Z", "the last day counts");
     assert_eq!(window.waivers[1].until.unwrap().0.to_string(), "2026-06-30T16:00:00Z");
     assert_eq!(window.waivers[1].reason.0, "upgrade under way");
-    assert_eq!((notify.mode.0, notify.source.oci()), (Mode::Monitor, Some("registry.example/team/notify:v2")));
+    assert_eq!((notify.mode.0, notify.source.0.as_str()), (Mode::Monitor, "oci://registry.example/team/notify:v2"));
     assert_eq!(notify.grants.secrets["token"], SecretSource::Env("HOOK_TOKEN".to_owned()));
     assert_eq!(notify.name, None);
 }

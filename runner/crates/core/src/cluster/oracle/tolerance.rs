@@ -43,7 +43,7 @@ impl Tolerance {
 
     /// Whether the cluster would stop if the new voter failed, although it has a quorum now. This is always so for a
     /// second voter: a cluster of two stops if either fails.
-    pub fn hangs_on_newcomer(&self) -> bool {
+    pub(crate) fn hangs_on_newcomer(&self) -> bool {
         self.now.is_some() && self.newcomer_dead.is_none()
     }
 }

@@ -38,8 +38,7 @@ impl Action for TryPromotion {
 
         let deadline = Instant::now() + MAX_SAMPLING_TIME.min(run.plan.gate.stability + GATE_TIMEOUT);
         loop {
-            let seen =
-                look_again(run, id, false).await.map_err(|error| Failure::cluster("cannot follow the learner", &error))?;
+            let seen = look_again(run, id).await.map_err(|error| Failure::cluster("cannot follow the learner", &error))?;
             if let Some(seen) = seen {
                 run.member.window.push(seen.sample, &run.plan.gate);
             }
