@@ -5,6 +5,7 @@ on:
   schedule:
     - cron: "17 5 * * *"
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read

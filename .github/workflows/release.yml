@@ -24,6 +24,9 @@ jobs:
     needs: tag
     uses: ./.github/workflows/full.yml
 
+  advisories:
+    uses: ./.github/workflows/advisories.yml
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
@@ -50,7 +53,7 @@ jobs:
 
   draft:
     if: github.ref_type == 'tag'
-    needs: [test, build]
+    needs: [test, advisories, build]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

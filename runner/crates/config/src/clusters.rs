@@ -79,10 +79,6 @@ impl ClusterList {
     }
 
     fn of_bytes(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
-        FORMAT.parse_with(bytes, |bytes| Self::decode(path, bytes))
-    }
-
-    fn decode(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
         let Ok([document]) = <[Node; 1]>::try_from(FORMAT.yaml(path, bytes)?) else {
             return Err(Diagnostic::of_file(path, "must contain exactly one document")
                 .hint("a list has `apiVersion: runner.dev/v1alpha1`, `kind: ClusterList` and `clusters`"));

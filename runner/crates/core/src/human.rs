@@ -78,25 +78,6 @@ pub fn count(count: u64, separator: &str) -> String {
     text
 }
 
-/// Adds the parts of a text such as `1h 30m` itself, because humantime panics if their sum is exactly 2⁶⁴ seconds.
-///
-/// # Errors
-///
-/// Fails if the text is no time, or too long a time.
-pub fn parse_duration(text: &str) -> Result<Duration, humantime::DurationError> {
-    let (mut sum, mut rest) = (Duration::ZERO, text);
-    loop {
-        let unit = rest.find(char::is_alphabetic).unwrap_or(rest.len());
-        let end = rest[unit..].find(|c: char| c.is_ascii_digit()).map_or(rest.len(), |next| unit + next);
-        let (part, later) = rest.split_at(end);
-        sum = sum.checked_add(humantime::parse_duration(part)?).ok_or(humantime::DurationError::NumberOverflow)?;
-        if later.is_empty() {
-            return Ok(sum);
-        }
-        rest = later;
-    }
-}
-
 /// Returns `1 voter` or `3 voters`.
 pub fn count_noun(number: usize, noun: &str) -> String {
     if number == 1 { format!("1 {noun}") } else { format!("{number} {noun}s") }
@@ -105,14 +86,6 @@ pub fn count_noun(number: usize, noun: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_parts_of_a_time_are_added() {
-        for text in ["500ms", "1h 30m", "1h30m5s", " 2 days 1.5 s ", "300µs", "0", "", "5", "1h 5", "fast"] {
-            assert_eq!(parse_duration(text).ok(), humantime::parse_duration(text).ok(), "{text:?}");
-        }
-        assert!(parse_duration("18446744073709551615s 1000ms").is_err());
-    }
 
     #[test]
     fn durations() {

@@ -6,6 +6,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use procfs::net::{TcpNetEntry, TcpState};
 use runner_core::text::get_authority;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
@@ -15,24 +16,16 @@ use super::metrics::{page, sample};
 use runner_core::cluster::{Member, MemberId, MemberList};
 
 pub(super) const RECEIVED_BYTES: &str = "etcd_network_peer_received_bytes_total";
-/// The state of an established connection in the kernel's tables.
-const TCP_ESTABLISHED: &str = "01";
-/// The state of a listening socket.
-const TCP_LISTEN: &str = "0A";
 
 /// Whether the voter at this URL is known to have connected to the learner's peer port. The
 /// learner's own machine shows that at once, and the voter's probes from 5 s after the add on.
 pub(super) async fn has_dialled(http: &reqwest::Client, url: &str, voter: &Member, learner: &Member) -> bool {
     let sources = resolve(&voter.peer_urls).await;
     let targets = resolve(&learner.peer_urls).await;
-    for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
-        let table = tokio::fs::read_to_string(table).await.unwrap_or_default();
-        let mut connections = table.lines().filter_map(parse_connection);
-        if connections
-            .any(|(local, remote)| targets.contains(&local) && sources.iter().any(|source| source.ip() == remote.ip()))
-        {
-            return true;
-        }
+    let table = read_sockets().await.unwrap_or_default();
+    let is_from_voter = |remote: SocketAddr| sources.iter().any(|source| source.ip() == remote.ip());
+    if select(&table, TcpState::Established).any(|(local, remote)| targets.contains(&local) && is_from_voter(remote)) {
+        return true;
     }
     let round_trips = format!("etcd_network_peer_round_trip_time_seconds_sum{{To=\"{}\"", learner.id);
     page(http, url).await.is_ok_and(|page| sum(&page, &round_trips) > 0.0)
@@ -44,16 +37,15 @@ pub(super) async fn lacks_connection_from(voter: &Member, learner: &Member, list
     let (sources, targets) = (resolve(&voter.peer_urls).await, resolve(&learner.peer_urls).await);
     let all_urls: Vec<_> = list.members.iter().flat_map(|member| member.peer_urls.clone()).collect();
     let members = resolve(&all_urls).await;
-    let Ok(mut table) = tokio::fs::read_to_string("/proc/net/tcp").await else { return false };
-    table.push_str(&tokio::fs::read_to_string("/proc/net/tcp6").await.unwrap_or_default());
+    let Some(table) = read_sockets().await else { return false };
 
     let is_here = |target: &SocketAddr| std::net::UdpSocket::bind((target.ip(), 0)).is_ok();
-    let listeners = || table.lines().filter_map(|line| parse_socket(line, TCP_LISTEN)).map(|(local, _)| local);
+    let listeners = || select(&table, TcpState::Listen).map(|(local, _)| local);
     let listens = |target: &SocketAddr| {
         listeners().any(|local| local == *target || (local.ip().is_unspecified() && local.port() == target.port()))
     };
     let has = |addresses: &[SocketAddr], ip: IpAddr| addresses.iter().any(|address| address.ip() == ip);
-    let mut incoming = table.lines().filter_map(parse_connection).filter(|(local, _)| targets.contains(local));
+    let mut incoming = select(&table, TcpState::Established).filter(|(local, _)| targets.contains(local));
     !sources.is_empty()
         && targets.iter().any(|target| is_here(target) && listens(target))
         && incoming.all(|(_, remote)| has(&members, remote.ip()) && !has(&sources, remote.ip()))
@@ -79,42 +71,33 @@ async fn resolve(urls: &[String]) -> Vec<SocketAddr> {
     addresses
 }
 
-/// Reads the local and the remote address of an established connection (proc_net(5)).
-fn parse_connection(line: &str) -> Option<(SocketAddr, SocketAddr)> {
-    parse_socket(line, TCP_ESTABLISHED)
+/// Returns this machine's TCP sockets.
+async fn read_sockets() -> Option<Vec<TcpNetEntry>> {
+    // A kernel without IPv6 has no second table.
+    let read = || Some([procfs::net::tcp().ok()?, procfs::net::tcp6().unwrap_or_default()].concat());
+    tokio::task::spawn_blocking(read).await.ok()?
 }
 
-fn parse_socket(line: &str, state: &str) -> Option<(SocketAddr, SocketAddr)> {
-    let mut fields = line.split_whitespace().skip(1);
-    let local = parse_address(fields.next()?)?;
-    let remote = parse_address(fields.next()?)?;
-    (fields.next()? == state).then_some((local, remote))
-}
-
-/// The kernel prints each four bytes of an address as a number in the machine's byte order.
-fn parse_address(text: &str) -> Option<SocketAddr> {
-    let (address, port) = text.split_once(':')?;
-    let mut bytes = Vec::new();
-    for start in (0..address.len()).step_by(8) {
-        bytes.extend(u32::from_str_radix(address.get(start..start + 8)?, 16).ok()?.to_ne_bytes());
-    }
-    let v4 = <[u8; 4]>::try_from(bytes.as_slice()).map(IpAddr::from);
-    let ip = v4.or_else(|_| <[u8; 16]>::try_from(bytes.as_slice()).map(IpAddr::from)).ok()?;
-    Some(SocketAddr::new(ip.to_canonical(), u16::from_str_radix(port, 16).ok()?))
+/// Returns the local and the remote address of each socket in this state. An IPv6 socket may carry an IPv4 connection.
+fn select(table: &[TcpNetEntry], state: TcpState) -> impl Iterator<Item = (SocketAddr, SocketAddr)> {
+    let unmap = |address: SocketAddr| SocketAddr::new(address.ip().to_canonical(), address.port());
+    let sockets = table.iter().filter(move |socket| socket.state == state);
+    sockets.map(move |socket| (unmap(socket.local_address), unmap(socket.remote_address)))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    #[cfg(target_endian = "little")]
-    fn established_connections_are_read_from_both_tables() {
-        let expected = Some(("10.0.0.2:2380".parse().unwrap(), "10.0.0.1:40000".parse().unwrap()));
-        assert_eq!(parse_connection("  7: 0200000A:094C 0100000A:9C40 01 0"), expected);
-        let mapped = "7: 0000000000000000FFFF00000200000A:094C 0000000000000000FFFF00000100000A:9C40 01 0";
-        assert_eq!(parse_connection(mapped), expected);
-        assert_eq!(parse_connection("  7: 0200000A:094C 0100000A:9C40 03 0"), None, "a half-open one");
-        assert_eq!(parse_connection("  sl  local_address rem_address   st"), None);
+    #[tokio::test]
+    async fn a_listener_and_its_connection_are_found() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let server = listener.local_addr().unwrap();
+        let client = std::net::TcpStream::connect(server).unwrap();
+        let _accepted = listener.accept().unwrap();
+
+        let table = read_sockets().await.unwrap();
+        assert!(select(&table, TcpState::Listen).any(|(local, _)| local == server));
+        assert!(select(&table, TcpState::Established).any(|pair| pair == (server, client.local_addr().unwrap())));
     }
 }

@@ -15,7 +15,6 @@ use wasmtime::component::Component;
 
 use super::engine::{Code, Engine};
 use runner_core::private_folder::Folder;
-use runner_core::text::format_hex;
 
 /// The first bytes of a cache file. They change with the layout: magic, digest of the rest, the rest.
 const MAGIC: &[u8; 16] = b"runner-cwasm-01\n";
@@ -83,7 +82,7 @@ pub(super) fn file_name(compatibility: impl Hash, component: &[u8; 32]) -> Strin
     let mut key = Sha(Sha256::new_with_prefix(component));
     compatibility.hash(&mut key);
     env!("CARGO_PKG_VERSION").hash(&mut key);
-    format_hex(&key.0.finalize()) + ".cwasm"
+    hex::encode(key.0.finalize()) + ".cwasm"
 }
 
 impl Hasher for Sha {

@@ -255,8 +255,7 @@ fn dressed(text: &str) -> Vec<String> {
     for keep in ["-_.~", "-_.~/", "-_.!~*'()", "-_.~/:?&=@+$,;"] {
         forms.extend([percent(text, keep, "%20", false), percent(text, keep, "%20", true), percent(text, keep, "+", false)]);
     }
-    let hex: String = text.bytes().map(|byte| format!("{byte:02x}")).collect();
-    forms.extend([hex.to_uppercase(), hex]);
+    forms.extend([hex::encode_upper(text), hex::encode(text)]);
     forms.extend(in_base64(text));
     forms
 }

@@ -14,7 +14,6 @@ use super::builtin::{self, Builtin};
 use super::limits::MAX_SIZE;
 use super::load_error::LoadError;
 use runner_core::Problem;
-use runner_core::text::format_hex;
 use runner_core::text::one_line;
 
 /// The first eight bytes of a component, and of a core module.
@@ -152,7 +151,7 @@ pub fn digest_of(path: &Path) -> Result<String, Problem> {
 
 /// Returns `sha256:` and the digest in hex.
 pub(super) fn digest_text(digest: &[u8; 32]) -> String {
-    format!("sha256:{}", format_hex(digest))
+    format!("sha256:{}", hex::encode(digest))
 }
 
 /// Recognises a file by its first bytes. Fails if it is not a component.

@@ -6,7 +6,7 @@ use kube::Config;
 use kube::config::{AuthInfo, Cluster, ExecAuthCluster, Kubeconfig, KubeconfigError};
 
 use super::proxy;
-use runner_core::{invisible, user_file};
+use runner_core::user_file;
 
 /// The largest kubeconfig, or file that one names, in bytes: enough for two thousand clusters.
 pub(super) const MAX_FILE_SIZE: u64 = 16 << 20;
@@ -17,7 +17,7 @@ pub(super) fn load(paths: &[PathBuf]) -> Result<Config, String> {
         check_size(path)?;
         Kubeconfig::read_from(path).and_then(|next| merged.merge(next)).map_err(describe)
     });
-    merged.and_then(select).map_err(|error| paths.iter().find_map(|path| find_invisible(path)).unwrap_or(error))
+    merged.and_then(select)
 }
 
 /// Does the work of `Config::from_custom_kubeconfig`, which cannot be used: it fails for values of
@@ -65,13 +65,6 @@ pub(super) fn parse_certificates(text: &[u8]) -> Result<Vec<Vec<u8>>, String> {
 
 pub(super) fn check_size(path: &Path) -> Result<(), String> {
     user_file::check_size(path, MAX_FILE_SIZE).map_err(|error| format!("cannot read {}: {error}", path.display()))
-}
-
-fn find_invisible(path: &Path) -> Option<String> {
-    // A pipe cannot be read a second time.
-    let text = path.is_file().then(|| user_file::read_text(path, MAX_FILE_SIZE))?.ok()?;
-    let cause = invisible::find_cause(&text, |text| Kubeconfig::from_yaml(text).map_err(describe).and_then(select).err())?;
-    Some(format!("in {}, {cause}", path.display()))
 }
 
 pub(super) fn describe(error: KubeconfigError) -> String {

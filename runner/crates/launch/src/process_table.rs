@@ -12,6 +12,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use procfs::FromRead as _;
+use procfs::process::Stat;
 use rustix::io::Errno;
 use rustix::param::clock_ticks_per_second;
 use rustix::process::{
@@ -129,10 +131,7 @@ pub(super) fn age(pid: Pid) -> Option<Duration> {
 
 /// Returns when a process was started, as the time since boot. `folder` is the process's folder in /proc.
 fn start(folder: &Path) -> Option<Duration> {
-    let stat = fs::read_to_string(folder.join("stat")).ok()?;
-    // The program's name is in parentheses and may contain anything. The start time, in ticks since boot, is field 22 in
-    // proc(5).
-    let ticks: u64 = stat.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()?;
+    let ticks = Stat::from_file(folder.join("stat")).ok()?.starttime;
     Some(Duration::from_millis(ticks * 1000 / clock_ticks_per_second()))
 }
 
@@ -177,8 +176,8 @@ impl Process {
     /// Whether a thread of the process is left. The first one is a zombie before the others have ended.
     fn is_alive(&self) -> bool {
         let folder = PathBuf::from(format!("/proc/{}", self.pid));
-        let Ok(status) = fs::read_to_string(folder.join("status")) else { return false };
-        start(&folder) == self.started && !(status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n"))
+        let Ok(stat) = Stat::from_file(folder.join("stat")) else { return false };
+        start(&folder) == self.started && !(stat.state == 'Z' && stat.num_threads == 1)
     }
 
     /// Sends a signal. Does nothing if the process has ended.

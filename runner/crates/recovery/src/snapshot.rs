@@ -5,7 +5,6 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use runner_core::Problem;
-use runner_core::text::format_hex;
 use runner_database::is_whole;
 use runner_launch::recovery::is_member_database;
 use serde::{Deserialize, Serialize};
@@ -69,5 +68,5 @@ fn read_checksum(path: &Path) -> Option<String> {
     let mut checksum = [0; CHECKSUM_BYTES];
     let offset = file.metadata().ok()?.len().checked_sub(CHECKSUM_BYTES as u64)?;
     file.read_exact_at(&mut checksum, offset).ok()?;
-    Some(format_hex(&checksum))
+    Some(hex::encode(checksum))
 }

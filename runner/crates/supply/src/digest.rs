@@ -8,7 +8,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use sha2::Sha256;
 
 use super::SupplyError;
-use runner_core::text::format_hex;
 
 /// A SHA-256 digest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
@@ -23,7 +22,7 @@ impl Digest {
 
     /// Its hexadecimal digits, without `sha256:`.
     pub fn hex(&self) -> String {
-        format_hex(&self.0)
+        hex::encode(self.0)
     }
 
     /// The beginning of the digest, for people to compare: `sha256:84c56a083d69`.
@@ -43,15 +42,8 @@ impl FromStr for Digest {
 /// Parses a digest. Only lowercase digits are valid, as in the OCI specification: two spellings of one digest would be
 /// two keys.
 fn parse(text: &str) -> Option<Digest> {
-    let hex = text.strip_prefix("sha256:")?.as_bytes();
-    if hex.len() != 64 || !hex.iter().all(|c| matches!(c, b'0'..=b'9' | b'a'..=b'f')) {
-        return None;
-    }
-    let mut bytes = [0; 32];
-    for (byte, pair) in bytes.iter_mut().zip(hex.chunks_exact(2)) {
-        *byte = u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok()?;
-    }
-    Some(Digest(bytes))
+    let digits = text.strip_prefix("sha256:").filter(|digits| !digits.contains(char::is_uppercase))?;
+    hex::FromHex::from_hex(digits).ok().map(Digest)
 }
 
 impl fmt::Debug for Digest {

@@ -13,7 +13,6 @@ use x509_parser::prelude::FromDer;
 use x509_parser::x509::SubjectPublicKeyInfo;
 
 use super::{Digest, SupplyError};
-use runner_core::invisible;
 
 /// The largest key file, in bytes; real ones have a few hundred.
 const MAX_FILE: u64 = 64 << 10;
@@ -56,12 +55,12 @@ impl PublicKey {
     /// The file cannot be read, is not a public key, or is of another kind than ECDSA P-256 and Ed25519.
     pub fn read(path: &Path) -> Result<Self, SupplyError> {
         let text = read(path)?;
-        invisible::parse(&text, Self::from_pem).map_err(|reason| SupplyError::BadKey { path: path.to_owned(), reason })
+        Self::from_pem(&text).map_err(|reason| SupplyError::BadKey { path: path.to_owned(), reason })
     }
 
     /// Parses a public key in PEM.
     pub fn from_pem(text: &str) -> Result<Self, String> {
-        let (label, der) = pem(text)?;
+        let (label, der) = parse_pem(text)?;
         match label.as_str() {
             "PUBLIC KEY" => Self::from_der(&der),
             label if label.contains("PRIVATE KEY") => {
@@ -98,9 +97,8 @@ impl PublicKey {
 
     /// The key in PEM.
     pub(super) fn to_pem(&self) -> String {
-        let text = STANDARD.encode(&self.der);
-        let lines: Vec<&str> = text.as_bytes().chunks(64).filter_map(|line| std::str::from_utf8(line).ok()).collect();
-        format!("-----BEGIN PUBLIC KEY-----\n{}\n-----END PUBLIC KEY-----\n", lines.join("\n"))
+        let config = pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF);
+        pem::encode_config(&pem::Pem::new("PUBLIC KEY", self.der.clone()), config)
     }
 
     /// Verifies that `signature` (base64, as cosign writes it) was made with this key over these bytes.
@@ -127,11 +125,11 @@ impl SigningKey {
     /// encrypted form is not supported: sign with `cosign sign --key` instead.
     pub fn read(path: &Path) -> Result<Self, SupplyError> {
         let text = read(path)?;
-        invisible::parse(&text, Self::from_pem).map_err(|reason| SupplyError::BadKey { path: path.to_owned(), reason })
+        Self::from_pem(&text).map_err(|reason| SupplyError::BadKey { path: path.to_owned(), reason })
     }
 
     fn from_pem(text: &str) -> Result<Self, String> {
-        let (label, der) = pem(text)?;
+        let (label, der) = parse_pem(text)?;
         match label.as_str() {
             "PRIVATE KEY" => {}
             label if label.starts_with("ENCRYPTED") => {
@@ -198,21 +196,9 @@ fn public(kind: Kind, point: &[u8]) -> PublicKey {
 }
 
 /// Returns the first section of a PEM file: its label and its decoded content.
-fn pem(text: &str) -> Result<(String, Vec<u8>), String> {
-    let text = text.trim_start_matches('\u{feff}');
-    let label = text.lines().find_map(|line| line.trim().strip_prefix("-----BEGIN ")?.strip_suffix("-----"));
-    let label = label.ok_or("it is not a PEM file")?.to_owned();
-    let begin = format!("-----BEGIN {label}-----");
-    let (_, rest) = text.split_once(&begin).ok_or("it is not a PEM file")?;
-    let (body, _) = rest.split_once(&format!("-----END {label}-----")).ok_or("its END line is missing")?;
-    let body: String = body.chars().filter(|c| !c.is_ascii_whitespace()).collect();
-    let der = STANDARD.decode(body).map_err(|_| "its content is damaged".to_owned());
-    // An encrypted file has headers in its body; its label says what to do, so its content does not matter.
-    if label.starts_with("ENCRYPTED") || label == "EC PRIVATE KEY" {
-        Ok((label, der.unwrap_or_default()))
-    } else {
-        Ok((label, der?))
-    }
+fn parse_pem(text: &str) -> Result<(String, Vec<u8>), String> {
+    let section = pem::parse(text).map_err(|error| format!("it is not a PEM file, or it is damaged: {error}"))?;
+    Ok((section.tag().to_owned(), section.into_contents()))
 }
 
 fn read(path: &Path) -> Result<String, SupplyError> {

@@ -32,7 +32,7 @@ pub(crate) enum Command {
 #[derive(Debug, clap::Args)]
 pub(crate) struct RenewArgs {
     /// Renew only those that expire within this time, for example `30d` [default: all]
-    #[arg(long, value_name = "TIME", value_parser = runner_core::human::parse_duration)]
+    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
     within: Option<Duration>,
     /// List when each certificate ends and what would be done; changes nothing
     #[arg(long)]

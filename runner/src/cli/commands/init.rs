@@ -40,7 +40,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "DIR", help_heading = "A lost unit or manifest")]
     from_data: Option<PathBuf>,
     /// Time for the member to serve its first read
-    #[arg(long, value_name = "TIME", value_parser = runner_core::human::parse_duration, default_value = "1m", help_heading = "Limits")]
+    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration, default_value = "1m", help_heading = "Limits")]
     start_timeout: Duration,
 }
 

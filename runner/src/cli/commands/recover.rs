@@ -62,7 +62,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE")]
     etcdutl: Option<PathBuf>,
     /// Time for each start of etcd [default: 5m]
-    #[arg(long, value_name = "TIME", value_parser = runner_core::human::parse_duration, help_heading = "Limits")]
+    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration, help_heading = "Limits")]
     start_timeout: Option<Duration>,
     /// Client URLs to ask for a quorum, besides those of the members that this node knows
     #[arg(long, env = "ETCDCTL_ENDPOINTS", value_delimiter = ',', value_name = "URL", help_heading = "Cluster")]

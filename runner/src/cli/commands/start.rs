@@ -38,7 +38,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "VERSION", requires = "image", help_heading = "A lost unit or manifest")]
     etcd_version: Option<String>,
     /// Time for the member to serve a read; after it, the member keeps running and waits for the other members
-    #[arg(long, value_name = "TIME", value_parser = runner_core::human::parse_duration, default_value = "10s", help_heading = "Limits")]
+    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration, default_value = "10s", help_heading = "Limits")]
     start_timeout: Duration,
 }
 

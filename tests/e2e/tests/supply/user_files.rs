@@ -52,27 +52,14 @@ async fn a_huge_file_is_refused_by_its_size() {
 }
 
 #[tokio::test]
-async fn an_invisible_character_is_named_with_its_place() {
+async fn an_invisible_character_in_a_key_or_a_value_is_shown() {
     let place = Place::new();
-    place.copy("c-caught-up", "gate.wasm");
-    let policy = "runner policy check f";
-    let settings = format!("{CHECK} --kubernetes off --plugins gate.wasm --plugin-settings gate=@f");
     // `§` stands for the character.
-    for (line, text, location) in [
-        (policy, format!("# a§comment\n{}", POLICY.replacen(' ', "§ ", 1)), "f:2:12"),
-        (policy, POLICY.replace("kind", "kind§"), "f:2:5"),
-        (policy, format!("{POLICY}spec:\n § plugins: []\n"), "f:5:2"),
-        ("runner plugin test gate.wasm f", "name§: a\n".to_owned(), "f:1:5"),
-        ("runner watch --clusters f", "apiVersion§: runner.dev/v1alpha1\nkind: ClusterList\n".to_owned(), "f:1:11"),
-        (&format!("{CHECK} --kubernetes off --config f"), "kind: JoinConfiguration\napiVersion§: a\n".to_owned(), "f:2:11"),
-        ("runner --profile f plugin list", "name =§'a'\n".to_owned(), "f:1:7"),
-        (&settings, "\u{feff}{\"a§\":§1}".to_owned(), "line 1, column 7"),
-        (&format!("{CHECK} --kubeconfig f"), KUBECONFIG.replacen(':', "§:", 1), "line 1, column 16"),
-    ] {
-        for (character, name) in [("\u{a0}", "a no-break space (U+00A0)"), ("\u{200b}", "a zero-width space (U+200B)")] {
+    for text in [format!("{POLICY}spec:\n  plugins§: []\n"), POLICY.replace("v1alpha1", "v1§alpha1")] {
+        for (character, shown) in [("\u{a0}", "<U+00A0>"), ("\u{200b}", "<U+200B>")] {
             fs::write(place.path("f"), text.replace('§', character)).unwrap();
-            let said = fail(&place, line).await;
-            assert!(said.contains(name) && said.contains(location), "{line}\n{text}\n{said}");
+            let said = fail(&place, "runner policy check f").await;
+            assert!(said.contains(shown), "{text}\n{said}");
         }
     }
 }

@@ -3,26 +3,21 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use procfs::{FromRead as _, Meminfo, ProcessCGroup, ProcessCGroups};
 use runner_config::capabilities::{HostError, Space};
 
 /// Returns the memory, as `/proc` and `/sys` below `root` report it. `available` includes what the kernel can reclaim
 /// at once, mainly its file cache.
 pub(super) fn of(root: &Path) -> Result<Space, HostError> {
     let failed = |why: String| HostError::new("failed", format!("this node's memory cannot be read: {why}"));
-    let text = fs::read_to_string(root.join("proc/meminfo")).map_err(|e| failed(format!("/proc/meminfo: {e}")))?;
-    let line = |name: &str| meminfo(&text, name).ok_or_else(|| failed(format!("/proc/meminfo has no {name}")));
-    let mut space = Space { total: line("MemTotal")?, available: line("MemAvailable")? };
+    let node = Meminfo::from_file(root.join("proc/meminfo")).map_err(|e| failed(format!("/proc/meminfo: {e}")))?;
+    let available = node.mem_available.ok_or_else(|| failed("/proc/meminfo has no MemAvailable".to_owned()))?;
+    let mut space = Space { total: node.mem_total, available };
     for limit in limits(root) {
         space.total = space.total.min(limit.most);
         space.available = space.available.min(limit.most.saturating_sub(limit.used));
     }
     Ok(space)
-}
-
-/// Returns the value of a line such as `MemTotal: 16384 kB`, in bytes.
-fn meminfo(text: &str, name: &str) -> Option<u64> {
-    let line = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))?;
-    line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1024)
 }
 
 /// The memory that a control group may use, and uses, in bytes.
@@ -33,17 +28,13 @@ struct Limit {
 
 /// Returns the limits of runner's own control group and of all groups above it. Groups without a limit are left out.
 fn limits(root: &Path) -> Vec<Limit> {
-    let groups = fs::read_to_string(root.join("proc/self/cgroup")).unwrap_or_default();
-    let of = |line: &str| {
-        let mut parts = line.splitn(3, ':').skip(1);
-        let (controllers, path) = (parts.next()?, parts.next()?);
-        match controllers {
-            "" => Some(up(root.join("sys/fs/cgroup"), path, V2)),
-            c if c.split(',').any(|c| c == "memory") => Some(up(root.join("sys/fs/cgroup/memory"), path, V1)),
-            _ => None,
-        }
+    let groups = ProcessCGroups::from_file(root.join("proc/self/cgroup")).map(|groups| groups.0).unwrap_or_default();
+    let of = |group: ProcessCGroup| match group.controllers.as_slice() {
+        [] => up(root.join("sys/fs/cgroup"), &group.pathname, V2),
+        names if names.iter().any(|name| name == "memory") => up(root.join("sys/fs/cgroup/memory"), &group.pathname, V1),
+        _ => Vec::new(),
     };
-    groups.lines().filter_map(of).flatten().collect()
+    groups.into_iter().flat_map(of).collect()
 }
 
 /// The names for one version of control groups: the file of the limit, the file of the use, and the line of
@@ -70,7 +61,9 @@ fn limit(group: &Path, [most, used, cache]: Files) -> Option<Limit> {
 mod tests {
     use super::*;
 
-    const MEMINFO: &str = "MemTotal:       16000 kB\nMemFree:          100 kB\nMemAvailable:    9000 kB\n";
+    const MEMINFO: &str = "MemTotal: 16000 kB\nMemFree: 100 kB\nMemAvailable: 9000 kB\nBuffers: 0 kB\nCached: 0 kB\n\
+        SwapCached: 0 kB\nActive: 0 kB\nInactive: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\nDirty: 0 kB\nWriteback: 0 kB\n\
+        Mapped: 0 kB\nSlab: 0 kB\nCommitted_AS: 0 kB\nVmallocTotal: 0 kB\nVmallocUsed: 0 kB\nVmallocChunk: 0 kB\n";
 
     fn node(files: &[(&str, &str)]) -> tempfile::TempDir {
         let dir = tempfile::tempdir().unwrap();

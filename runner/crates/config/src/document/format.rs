@@ -8,7 +8,6 @@ use super::diagnostic::{Diagnostic, Location};
 use super::tree::{Node, Repeated};
 use super::yaml::Dialect;
 use super::{toml, yaml};
-use runner_core::invisible;
 
 /// The size in bytes of the largest file that is accepted, unless its format says otherwise. A policy with a hundred
 /// plugins has some 50 KiB, kubeadm's documents a few.
@@ -52,23 +51,6 @@ impl Format {
         Ok((bytes, metadata))
     }
 
-    /// Runs a reader over a file's content, which it may do several times.
-    ///
-    /// # Errors
-    ///
-    /// The reader's error, or the place of the invisible character that caused it.
-    pub fn parse_with<T>(&self, bytes: &[u8], reader: impl Fn(&[u8]) -> Result<T, Diagnostic>) -> Result<T, Diagnostic> {
-        reader(bytes).map_err(|error| {
-            let summarize = |error: Diagnostic| format!("{:?} {}", error.location.map(|at| at.line), error.what);
-            let check = |text: &str| reader(text.as_bytes()).err().map(summarize);
-            let Ok(text) = self.text(&error.file, bytes) else { return error };
-            let Some(cause) = invisible::find_cause(text, check) else { return mention_invisible(error, text) };
-            Diagnostic::of_file(&error.file, format!("there is {} here", invisible::describe(cause.character)))
-                .at(Location { line: cause.line, column: cause.column })
-                .hint(format!("{}; text from web pages and chats often has more of them", cause.remedy()))
-        })
-    }
-
     /// Returns the documents of a file that is written for Kubernetes, where `yes` and `off` are
     /// booleans, without the empty ones.
     ///
@@ -80,9 +62,7 @@ impl Format {
             Some(repeated) => Err(repeated.diagnostic),
             None => Ok(document.value()),
         };
-        self.parse_with(bytes, |bytes| {
-            yaml::documents(self, path, self.text(path, bytes)?, Dialect::Kubernetes)?.into_iter().map(convert).collect()
-        })
+        yaml::documents(self, path, self.text(path, bytes)?, Dialect::Kubernetes)?.into_iter().map(convert).collect()
     }
 
     /// Returns the YAML documents in a file's content, without the empty ones. `path` is what messages call the file.
@@ -131,18 +111,6 @@ impl Format {
         })?;
         Ok(text.strip_prefix('\u{feff}').unwrap_or(text))
     }
-}
-
-/// Adds a hint to a syntax error that follows an invisible character. Deleting the character is not
-/// enough here, but it may stand where a space belongs.
-fn mention_invisible(mut error: Diagnostic, text: &str) -> Diagnostic {
-    let Some(at) = error.location.filter(|_| error.what.starts_with("not valid ")) else { return error };
-    let mut nearby = (1..=at.line).zip(text.lines()).filter(|(line, _)| line + 1 >= at.line);
-    error.hints.extend(nearby.find_map(|(line, text)| {
-        let (column, character) = (1u64..).zip(text.chars()).find(|(_, c)| invisible::is_invisible(*c))?;
-        Some(format!("line {line}, column {column} has {}", invisible::describe(character)))
-    }));
-    error
 }
 
 /// Returns the location right after this text.

@@ -13,7 +13,6 @@ use serde_path_to_error::Segment;
 use super::decode::Decoder;
 use super::diagnostic::{Diagnostic, Location};
 use super::explain::explain;
-use runner_core::invisible::{describe, is_invisible};
 
 /// A value and its place.
 #[derive(Clone, Debug, PartialEq)]
@@ -130,24 +129,7 @@ impl Node {
             Err(_) if path.is_empty() => (*key).to_owned(),
             Err(_) => format!("{path}.{key}"),
         });
-        diagnostic.hints.extend(self.under(keys).and_then(Self::describe_invisible));
         diagnostic
-    }
-
-    /// Names the first invisible character in this value. Others, such as plugins, may have rejected
-    /// the value, so it is not known whether the character is the cause.
-    fn describe_invisible(&self) -> Option<String> {
-        let search = |text: &str, Location { line, column }: Location| {
-            let character = text.chars().find(|c| is_invisible(*c))?;
-            Some(format!("the text at line {line}, column {column} contains {}", describe(character)))
-        };
-        match &self.content {
-            Content::Scalar(value) => search(value.as_str()?, self.location),
-            Content::List(items) => items.iter().find_map(Self::describe_invisible),
-            Content::Mapping(entries) => entries
-                .iter()
-                .find_map(|(key, value)| search(&key.text, key.location).or_else(|| value.describe_invisible())),
-        }
     }
 
     /// Returns the location of the key that this path ends in, or `None` if the key does not exist or has no value.

@@ -59,14 +59,12 @@ impl Documents {
     ///
     /// The same as [`read`](Self::read).
     pub fn of_bytes(path: &Path, bytes: &[u8], kind: NodeKind) -> Result<Self, Diagnostic> {
-        FORMAT.parse_with(bytes, |bytes| Reader { file: path, notices: Vec::new(), lenient: false }.documents(bytes, kind))
+        Reader { file: path, notices: Vec::new(), lenient: false }.documents(bytes, kind)
     }
 
     /// Like [`of_bytes`](Self::of_bytes), but an unknown or repeated key is a notice and not an error.
     pub(super) fn lenient(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
-        FORMAT.parse_with(bytes, |bytes| {
-            Reader { file: path, notices: Vec::new(), lenient: true }.documents(bytes, NodeKind::Join)
-        })
+        Reader { file: path, notices: Vec::new(), lenient: true }.documents(bytes, NodeKind::Join)
     }
 }
 

@@ -55,9 +55,7 @@ impl NodeFile {
     ///
     /// Returns the first mistake in the file, with its place.
     pub fn read(path: &Path, kind: NodeKind, lenient: bool) -> Result<Self, Diagnostic> {
-        FORMAT.parse_with(&FORMAT.read(path)?, |bytes| {
-            Reader { file: path, notices: Vec::new(), lenient }.read_file(bytes, kind)
-        })
+        Reader { file: path, notices: Vec::new(), lenient }.read_file(&FORMAT.read(path)?, kind)
     }
 }
 

@@ -50,10 +50,6 @@ impl PolicyFile {
     ///
     /// The same as [`read`](Self::read).
     pub fn of_bytes(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
-        FORMAT.parse_with(bytes, |bytes| Self::decode(path, bytes))
-    }
-
-    fn decode(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
         let documents = FORMAT.yaml_with_repeated_keys(path, bytes)?;
         if documents.is_empty() {
             return Err(Diagnostic::of_file(path, "contains no documents").hint(HOW_TO_BEGIN));

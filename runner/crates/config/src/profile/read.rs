@@ -42,10 +42,6 @@ impl ProfileFile {
     ///
     /// Returns the first mistake in the text, with its place.
     pub fn of_bytes(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
-        FORMAT.parse_with(bytes, |bytes| Self::decode(path, bytes))
-    }
-
-    fn decode(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
         let document = FORMAT.toml(path, bytes)?;
         let begin = |m: Diagnostic| match m.what.starts_with("`apiVersion` is missing") {
             true => m.hint("a profile begins with `apiVersion = \"runner.dev/v1alpha1\"` and `name = \"…\"`"),

@@ -49,16 +49,14 @@ impl TrustFile {
     ///
     /// Returns the first mistake in the text, with its place.
     pub fn of_bytes(path: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
-        FORMAT.parse_with(bytes, |bytes| {
-            let document = FORMAT.toml(path, bytes)?;
-            let add_hint = |diagnostic: Diagnostic| match diagnostic.path.starts_with("trust") {
-                true => offer_brackets(diagnostic),
-                false => diagnostic.hint(HOW_TO_BEGIN),
-            };
-            let mut entries = document.decode::<Keys>(path).map_err(add_hint)?.trust;
-            complete_entries(&mut entries, &document, path)?;
-            Ok(Self { entries })
-        })
+        let document = FORMAT.toml(path, bytes)?;
+        let add_hint = |diagnostic: Diagnostic| match diagnostic.path.starts_with("trust") {
+            true => offer_brackets(diagnostic),
+            false => diagnostic.hint(HOW_TO_BEGIN),
+        };
+        let mut entries = document.decode::<Keys>(path).map_err(add_hint)?.trust;
+        complete_entries(&mut entries, &document, path)?;
+        Ok(Self { entries })
     }
 }
 

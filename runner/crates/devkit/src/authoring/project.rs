@@ -126,10 +126,6 @@ impl Project {
     ///
     /// Returns the first mistake in the file, with its place.
     pub fn of_bytes(dir: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
-        FORMAT.parse_with(bytes, |bytes| Self::decode(dir, bytes))
-    }
-
-    fn decode(dir: &Path, bytes: &[u8]) -> Result<Self, Diagnostic> {
         let file = dir.join(PROJECT_FILE);
         let document = FORMAT.toml(&file, bytes)?;
         let at = |keys: &[&str], what: String| document.diagnostic(&file, keys, what);
@@ -154,7 +150,7 @@ impl Project {
             return Ok(About::default());
         }
         let decode = |bytes: &[u8]| FORMAT.toml(&file, bytes)?.decode::<Keys>(&file);
-        let Keys { version, description, settings, .. } = FORMAT.parse_with(&FORMAT.read(&file)?, decode)?;
+        let Keys { version, description, settings, .. } = decode(&FORMAT.read(&file)?)?;
         Ok(About { version, description, settings })
     }
 

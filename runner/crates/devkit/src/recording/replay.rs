@@ -153,9 +153,7 @@ pub async fn replay(component: &StandalonePlugin, recorded: &Recorded) -> Result
 
 /// Returns the digest's bytes, which were the seed of WASI's randomness in the run.
 fn parse_wasi_seed(digest: &str) -> Option<[u8; 32]> {
-    let hex = digest.strip_prefix("sha256:")?;
-    let bytes: Option<Vec<u8>> = (0..64).step_by(2).map(|i| u8::from_str_radix(hex.get(i..i + 2)?, 16).ok()).collect();
-    bytes?.try_into().ok()
+    hex::FromHex::from_hex(digest.strip_prefix("sha256:")?).ok()
 }
 
 fn asked_otherwise(recorded: &[Value], now: &[Value]) -> Vec<String> {

@@ -33,7 +33,7 @@ pub fn read(path: &Path) -> Result<Vec<Scenario>, Diagnostic> {
 ///
 /// The same as [`read`].
 pub fn read_for(subject: Subject, path: &Path) -> Result<Vec<Scenario>, Diagnostic> {
-    FORMAT.parse_with(&FORMAT.read(path)?, |bytes| decode(path, bytes, Some(subject)))
+    decode(path, &FORMAT.read(path)?, Some(subject))
 }
 
 /// Like [`read`], for content that the caller has already read from `path`.
@@ -42,7 +42,7 @@ pub fn read_for(subject: Subject, path: &Path) -> Result<Vec<Scenario>, Diagnost
 ///
 /// The same as [`read`].
 pub fn of_bytes(path: &Path, bytes: &[u8]) -> Result<Vec<Scenario>, Diagnostic> {
-    FORMAT.parse_with(bytes, |bytes| decode(path, bytes, None))
+    decode(path, bytes, None)
 }
 
 fn decode(path: &Path, bytes: &[u8], subject: Option<Subject>) -> Result<Vec<Scenario>, Diagnostic> {

@@ -29,11 +29,12 @@ impl DefaultAddress {
         let fail = |why: String| Failure::bad_input(format!("no advertise address is given, and {why}")).hint(ADDRESS_HINT);
         let unreadable = |error| fail(format!("this node's routes and addresses cannot be read: {error}"));
         let addresses = if_addrs::get_if_addrs().map_err(unreadable)?;
-        let ipv4_table = std::fs::read_to_string("/proc/net/route").map_err(unreadable)?;
+        let ipv4_table = procfs::net::route().map_err(std::io::Error::other).map_err(unreadable)?;
         // A kernel without IPv6 has no such file.
         let ipv6_table = std::fs::read_to_string("/proc/net/ipv6_route").unwrap_or_default();
 
-        let ipv4_routes = ipv4_table.lines().filter_map(parse_ipv4_default).map(|interface| (interface, false));
+        let ipv4_routes =
+            ipv4_table.iter().filter(|route| route.destination.is_unspecified()).map(|route| (&*route.iface, false));
         let ipv6_routes = ipv6_table.lines().filter_map(parse_ipv6_default).map(|interface| (interface, true));
         let mut routes: Vec<_> = ipv4_routes.chain(ipv6_routes).collect();
         routes.sort_by_key(|(_, is_ipv6)| *is_ipv6 != prefer_ipv6);
@@ -65,13 +66,6 @@ impl DefaultAddress {
         )
         .with_remedy(format!("if the other nodes cannot reach it, {ADDRESS_HINT}"))
     }
-}
-
-/// Returns the interface if this line of `/proc/net/route` is a default route.
-fn parse_ipv4_default(line: &str) -> Option<&str> {
-    let fields: Vec<&str> = line.split_whitespace().collect();
-    let [interface, destination, ..] = fields[..] else { return None };
-    is_zero(destination).then_some(interface)
 }
 
 /// Returns the interface if this line of `/proc/net/ipv6_route` is a default route with a gateway.

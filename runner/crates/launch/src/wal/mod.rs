@@ -45,36 +45,3 @@ mod kind {
     /// A snapshot after which the log continues.
     pub(super) const SNAPSHOT: i64 = 5;
 }
-
-/// The CRC-32C of each byte.
-const CRC_TABLE: [u32; 256] = {
-    let mut table = [0; 256];
-    let mut byte = 0;
-    while byte < table.len() {
-        let (mut crc, mut bit) = (byte as u32, 0);
-        while bit < 8 {
-            crc = crc >> 1 ^ if crc & 1 == 1 { 0x82f6_3b78 } else { 0 };
-            bit += 1;
-        }
-        table[byte] = crc;
-        byte += 1;
-    }
-    table
-};
-
-/// Returns the CRC-32C (Castagnoli) of the bytes, continued from `seed`.
-pub(crate) fn crc32c(seed: u32, bytes: &[u8]) -> u32 {
-    !bytes.iter().fold(!seed, |crc, byte| crc >> 8 ^ CRC_TABLE[usize::from(crc as u8 ^ byte)])
-}
-
-#[cfg(test)]
-mod tests {
-    use super::crc32c;
-
-    #[test]
-    fn the_checksum_is_castagnolis() {
-        // The check value that CRC catalogues give for "123456789".
-        assert_eq!(crc32c(0, b"123456789"), 0xe306_9283);
-        assert_eq!(crc32c(crc32c(0, b"1234"), b"56789"), 0xe306_9283);
-    }
-}

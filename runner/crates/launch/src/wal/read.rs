@@ -8,7 +8,7 @@ use prost::Message;
 
 use super::messages::{Metadata, Record};
 use super::writes::read_record;
-use super::{WORD, crc32c, kind};
+use super::{WORD, kind};
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::Identity;
 
@@ -61,7 +61,7 @@ fn parse(mut bytes: &[u8]) -> Result<Identity, WalError> {
     // The checksum covers only the data. It continues from the previous segment, whose checksum the first record
     // repeats.
     let data = metadata.data.unwrap_or_default();
-    if crc32c(checksum.crc, &data) != metadata.crc {
+    if crc32c::crc32c_append(checksum.crc, &data) != metadata.crc {
         return Err(WalError::Damaged("the checksum does not match"));
     }
     let Ok(Metadata { member_id, cluster_id }) = Metadata::decode(data.as_slice()) else {

@@ -2,8 +2,8 @@
 
 use prost::Message;
 
+use super::WORD;
 use super::messages::Record;
-use super::{WORD, crc32c};
 
 /// Encoded records, one after the other, with the checksum over their data.
 #[derive(Default)]
@@ -14,7 +14,7 @@ pub(super) struct Log {
 
 impl Log {
     pub(super) fn push(&mut self, kind: i64, data: Option<Vec<u8>>) {
-        self.crc = crc32c(self.crc, data.as_deref().unwrap_or_default());
+        self.crc = crc32c::crc32c_append(self.crc, data.as_deref().unwrap_or_default());
         let record = Record { kind, crc: self.crc, data }.encode_to_vec();
         let padding = record.len().next_multiple_of(WORD) - record.len();
         let top = if padding == 0 { 0 } else { (0x80 | padding as u64) << 56 };

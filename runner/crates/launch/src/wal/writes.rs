@@ -9,7 +9,7 @@ use prost::encoding::{DecodeContext, decode_key, skip_field};
 use runner_core::stored_key::OWN_PREFIX;
 
 use super::messages::Record;
-use super::{WORD, crc32c, kind};
+use super::{WORD, kind};
 
 /// The largest record that is read. etcd advises against requests above 10 MiB.
 const MAX_RECORD_BYTES: u64 = 64 << 20;
@@ -123,7 +123,9 @@ pub(crate) fn find_last_write(folder: &Path) -> io::Result<u64> {
         while let Some(record) = read_record(&mut reader)? {
             let is_intact = match record.kind {
                 kind::CHECKSUM => true,
-                kind::METADATA..=kind::SNAPSHOT => crc32c(crc, record.data.as_deref().unwrap_or_default()) == record.crc,
+                kind::METADATA..=kind::SNAPSHOT => {
+                    crc32c::crc32c_append(crc, record.data.as_deref().unwrap_or_default()) == record.crc
+                }
                 _ => false,
             };
             if !is_intact {

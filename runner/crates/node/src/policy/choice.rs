@@ -10,7 +10,7 @@ use runner_core::pipeline::{Failure, FailurePolicy};
 use runner_core::requirement::AppliedPolicy;
 use runner_core::summary::StandingPolicy;
 use runner_core::terms::Word as _;
-use runner_core::{invisible, user_file};
+use runner_core::user_file;
 use runner_host::Told;
 use serde::{Deserialize, Serialize};
 
@@ -297,7 +297,7 @@ fn read_settings(_name: &str, text: &str) -> Result<serde_json::Value, String> {
         ),
         None => (text.to_owned(), String::new()),
     };
-    match invisible::parse(&text, str::parse::<serde_json::Value>) {
+    match text.parse() {
         Ok(value @ serde_json::Value::Object(_)) => Ok(value),
         Ok(_) => Err(format!("{place}the settings must be a JSON object, for example {{\"maxLag\": 10}}")),
         Err(error) => Err(format!("{place}not JSON: {error}")),

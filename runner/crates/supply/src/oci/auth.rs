@@ -12,7 +12,6 @@ use http::HeaderValue;
 use serde_json::Value;
 
 use crate::{SupplyError, files};
-use runner_core::invisible;
 
 /// How long a credential helper may take: some wait for the user to touch a security key.
 const HELPER: Duration = Duration::from_secs(60);
@@ -90,7 +89,7 @@ pub(super) async fn find(host: &str, repository: &str) -> Result<Option<Credenti
     for path in config_files(|variable| std::env::var_os(variable)).into_iter().filter(|path| path.exists()) {
         let bytes = files::read(&path, MAX_CONFIG, "docker's configuration")?;
         let text = String::from_utf8_lossy(&bytes);
-        let config = invisible::parse(text.trim_start_matches('\u{feff}'), str::parse::<Value>).map_err(|why| {
+        let config = text.trim_start_matches('\u{feff}').parse::<Value>().map_err(|why| {
             let reason = format!("{} is not a valid docker configuration: {why}", path.display());
             SupplyError::Credentials { host: host.to_owned(), reason }
         })?;

@@ -103,14 +103,10 @@ fn append_about(project: &Project, component: &Path) -> Result<(), Problem> {
     written.map_err(|e| files::problem("write", component, &e))
 }
 
-/// Moves the finished component to its place in one step, even on another file system.
+/// Puts the finished component in its place in one step.
 fn put(from: &Path, place: &Path) -> Result<(), Problem> {
-    if std::fs::rename(from, place).is_ok() {
-        return Ok(());
-    }
-    let beside = place.with_extension("wasm.unfinished");
-    let copied = std::fs::copy(from, &beside).and_then(|_| std::fs::rename(&beside, place));
-    copied.map_err(|e| files::problem("write", place, &e))
+    let component = std::fs::read(from).map_err(|e| files::problem("read", from, &e))?;
+    runner_core::whole_file::write_public(place, &component).map_err(|e| files::problem("write", place, &e))
 }
 
 /// Checks that a component keeps the promises of its project file.
