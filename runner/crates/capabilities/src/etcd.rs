@@ -4,17 +4,17 @@
 //! that fell behind. Without a quorum there is no answer.
 
 use super::HostContext;
-use runner_config::capabilities::{Entry, HostError, HostRequest, HostResponse, MemberStatus, response_limit};
+use runner_config::capabilities::{Entry, HostError, HostRequest, HostResponse, MemberStatus};
 use runner_core::cluster::{Cluster as _, ClusterError, Member, MemberId, Reason};
 
-pub(super) async fn answer(context: &HostContext, ask: &HostRequest) -> Result<HostResponse, HostError> {
+pub(super) async fn answer(context: &HostContext, ask: &HostRequest, max_bytes: usize) -> Result<HostResponse, HostError> {
     match ask {
         HostRequest::EtcdGet { key } => {
-            let found = read(context, key, Read::One).await?;
+            let found = read(context, key, Read::One, max_bytes).await?;
             Ok(HostResponse::Entry(found.into_iter().next()))
         }
         HostRequest::EtcdList { prefix, limit } => {
-            read(context, prefix, Read::Below(*limit)).await.map(HostResponse::Entries)
+            read(context, prefix, Read::Below(*limit), max_bytes).await.map(HostResponse::Entries)
         }
         HostRequest::EtcdStatus { member } => status(context, member).await.map(HostResponse::Status),
         _ => Err(HostError::invalid("this is not a read from etcd")),
@@ -28,20 +28,19 @@ enum Read {
 }
 
 /// Asks one endpoint after another, because learners do not answer these requests, and members may be down.
-async fn read(context: &HostContext, key: &str, what: Read) -> Result<Vec<Entry>, HostError> {
+async fn read(context: &HostContext, key: &str, what: Read, max_bytes: usize) -> Result<Vec<Entry>, HostError> {
     let cluster = context.cluster()?;
     let mut last = HostError::new("unavailable", "no etcd endpoint is known");
     for endpoint in &context.endpoints {
         let found = match what {
             Read::One => cluster.read_key(endpoint, key).await.map(|found| Some(found.into_iter().collect())),
-            Read::Below(limit) => cluster.read_prefix(endpoint, key, limit as usize, response_limit()).await,
+            Read::Below(limit) => cluster.read_prefix(endpoint, key, limit as usize, max_bytes).await,
         };
         match found {
             Ok(Some(found)) => return found.into_iter().map(entry).collect(),
             Ok(None) => {
                 let text = format!(
-                    "the keys that begin with {key:?} have more than the {} bytes that this call may still receive",
-                    response_limit()
+                    "the keys that begin with {key:?} have more than the {max_bytes} bytes that this call may still receive"
                 );
                 return Err(HostError::new("too-large", text));
             }

@@ -94,11 +94,17 @@ fn refuse_http_grant(index: usize, why: &str) -> HostError {
 
 #[async_trait]
 impl CapabilityProvider for SystemProvider {
-    async fn answer(&self, plugin: &str, grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError> {
+    async fn answer(
+        &self,
+        plugin: &str,
+        grants: &Grants,
+        ask: &HostRequest,
+        limit: usize,
+    ) -> Result<HostResponse, HostError> {
         match ask {
             HostRequest::Random { len } => Ok(random::bytes(*len)),
             HostRequest::KubernetesGet { .. } | HostRequest::KubernetesList { .. } => {
-                self.kubernetes.answer(grants, ask).await
+                self.kubernetes.answer(grants, ask, limit).await
             }
             HostRequest::Fsync { .. }
             | HostRequest::DiskSpace { .. }
@@ -110,10 +116,10 @@ impl CapabilityProvider for SystemProvider {
             | HostRequest::CertificatesOf { .. } => probes::answer(&self.context, grants, ask).await,
             HostRequest::Http(request) => {
                 self.load_logins(grants).await?;
-                self.http.send(grants, request).await
+                self.http.send(grants, request, limit).await
             }
             HostRequest::EtcdGet { .. } | HostRequest::EtcdList { .. } | HostRequest::EtcdStatus { .. } => {
-                etcd::answer(&self.context, ask).await
+                etcd::answer(&self.context, ask, limit).await
             }
             HostRequest::Secret { name } => self.secret(plugin, grants, name).await.map(HostResponse::Secret),
         }

@@ -52,8 +52,14 @@ impl OfflineProvider {
 
 #[async_trait]
 impl CapabilityProvider for OfflineProvider {
-    async fn answer(&self, plugin: &str, grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError> {
-        NoCapabilities.answer(plugin, grants, ask).await
+    async fn answer(
+        &self,
+        plugin: &str,
+        grants: &Grants,
+        ask: &HostRequest,
+        limit: usize,
+    ) -> Result<HostResponse, HostError> {
+        NoCapabilities.answer(plugin, grants, ask, limit).await
     }
 
     async fn prepare(&self, plugin: &str, grants: &Grants) -> Result<Vec<(String, String)>, HostError> {

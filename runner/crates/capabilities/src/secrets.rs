@@ -11,7 +11,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rustix::fs::OFlags;
 
-use runner_config::capabilities::{HostError, response_limit};
+use runner_config::capabilities::HostError;
 use runner_config::grants::SecretSource;
 
 /// The largest secret in bytes: a certificate chain with its key fits, a database that was named by mistake does not.
@@ -25,10 +25,10 @@ const MIN: usize = 4;
 pub(super) struct Secrets(Arc<Mutex<BTreeMap<(String, String), String>>>);
 
 impl Secrets {
-    /// Returns the secret if it was read before and fits into the answer.
+    /// Returns the secret if it was read before.
     pub(super) fn known(&self, plugin: &str, name: &str) -> Option<String> {
         let known = self.0.lock();
-        known.get(&(plugin.to_owned(), name.to_owned())).filter(|text| text.len() <= response_limit()).cloned()
+        known.get(&(plugin.to_owned(), name.to_owned())).cloned()
     }
 
     /// Keeps a secret that was read, and returns it. Fails if reading failed, or if the text cannot be a secret.

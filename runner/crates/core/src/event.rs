@@ -174,7 +174,32 @@ pub enum EventKind {
         /// The time since [`EventKind::RunStarted`].
         #[serde(serialize_with = "millis", rename = "durationMs")]
         duration: Duration,
+        /// What else is known of the run.
+        #[serde(flatten)]
+        details: EndDetails,
     },
+}
+
+/// What the end of a run tells besides its outcome.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct EndDetails {
+    /// Whether the run leaves the members, or this node's etcd, different from how it found them.
+    pub changed: bool,
+    /// For a failed run. The command adds it, because only the command knows its own flags.
+    #[serde(flatten)]
+    pub failure: Option<FailureFields>,
+    /// Only for a receiver that [keeps it](EventSink::keeps_summary).
+    #[serde(skip)]
+    pub summary: Option<Box<RunSummary>>,
+}
+
+/// What a script needs to know of a failure.
+#[derive(Clone, Debug, Serialize)]
+pub struct FailureFields {
+    /// The refusal's code, or else the outcome.
+    pub code: &'static str,
+    /// The suggested commands, each as its program and its arguments.
+    pub commands: Vec<Vec<String>>,
 }
 
 /// How far a learner has caught up.
@@ -225,11 +250,7 @@ pub trait EventSink: Send + Sync {
     /// Receives one event.
     fn emit(&self, event: Event);
 
-    /// Called right before [`EventKind::RunFinished`] if the run leaves the members, or this node's
-    /// etcd, different from how it found them.
-    fn mark_changed(&self) {}
-
-    /// Whether this receiver wants [`summarize`](Self::summarize) to be called. A summary costs requests.
+    /// Whether this receiver wants [`EndDetails::summary`]. A summary costs requests.
     fn keeps_summary(&self) -> bool {
         false
     }
@@ -238,9 +259,6 @@ pub trait EventSink: Send + Sync {
     fn count_warnings(&self) -> usize {
         0
     }
-
-    /// Receives the summary of a run, before [`EventKind::RunFinished`].
-    fn summarize(&self, _summary: &RunSummary) {}
 }
 
 /// A receiver that discards every event.
@@ -268,16 +286,8 @@ impl<T: EventSink + ?Sized> EventSink for std::sync::Arc<T> {
         (**self).emit(event);
     }
 
-    fn mark_changed(&self) {
-        (**self).mark_changed();
-    }
-
     fn keeps_summary(&self) -> bool {
         (**self).keeps_summary()
-    }
-
-    fn summarize(&self, summary: &RunSummary) {
-        (**self).summarize(summary);
     }
 }
 

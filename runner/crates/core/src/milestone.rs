@@ -1,6 +1,6 @@
 //! The events that every run has: its start, its steps and its end.
 //!
-//! The released [`EventKind`] has no words for `init` and `recover`, and cannot get any. So those commands emit milestones, and
+//! [`EventKind`] has no words for `init` and `recover`. So those commands emit milestones, and
 //! the record and the spans of every run are made from milestones.
 
 use std::time::Duration;
@@ -70,7 +70,7 @@ impl Milestone {
                 Self::StepFinished { step: step.name(), duration, summary }
             }
             EventKind::StepFailed { step, error } => Self::StepFailed { step: step.name(), error },
-            EventKind::RunFinished { outcome, exit_status, message, hints, duration } => {
+            EventKind::RunFinished { outcome, exit_status, message, hints, duration, .. } => {
                 Self::RunFinished { outcome: outcome.name(), exit_status, message, hints, duration }
             }
             _ => return None,

@@ -95,9 +95,9 @@ impl Requests {
         match &self.permission {
             Permission::Granted(grants) => {
                 grants.permit(ask)?;
-                capabilities::with_response_limit(self.meter.left(), self.provider.answer(&self.plugin, grants, ask)).await
+                self.provider.answer(&self.plugin, grants, ask, self.meter.left()).await
             }
-            Permission::Everything => self.provider.answer(&self.plugin, &Grants::default(), ask).await,
+            Permission::Everything => self.provider.answer(&self.plugin, &Grants::default(), ask, self.meter.left()).await,
         }
     }
 

@@ -93,6 +93,7 @@ mod tests {
             message: message.to_owned(),
             hints: Vec::new(),
             duration: Duration::ZERO,
+            details: Default::default(),
         });
         News::of_end(&[finished], Some(&Change { joining, ..Change::default() }))
     }

@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 
 use super::{Lines, LinesOptions, Printer, Terminal, TerminalOptions};
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::summary::RunSummary;
 use runner_core::terms::VerdictKind;
 
 /// How many events may wait for a slow reader before those that the next of their kind outdates are dropped.
@@ -114,16 +113,8 @@ impl Shared {
 }
 
 impl EventSink for Fanout {
-    fn mark_changed(&self) {
-        self.0.iter().for_each(|sink| sink.mark_changed());
-    }
-
     fn keeps_summary(&self) -> bool {
         self.0.iter().any(|sink| sink.keeps_summary())
-    }
-
-    fn summarize(&self, summary: &RunSummary) {
-        self.0.iter().for_each(|sink| sink.summarize(summary));
     }
 
     fn emit(&self, event: Event) {
@@ -135,10 +126,6 @@ impl EventSink for Fanout {
 }
 
 impl EventSink for Background {
-    fn mark_changed(&self) {
-        self.reader.mark_changed();
-    }
-
     fn emit(&self, event: Event) {
         if !self.threaded {
             return self.reader.emit(event);

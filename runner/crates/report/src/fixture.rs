@@ -144,6 +144,7 @@ impl Script {
             message: message.to_owned(),
             hints: hints.iter().map(|h| (*h).to_owned()).collect(),
             duration,
+            details: Default::default(),
         });
         self.events
     }

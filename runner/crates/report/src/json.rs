@@ -1,11 +1,9 @@
 //! Events as JSON lines, for machines: one object per line.
 
 use std::io::{self, Write};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
-use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::event::{Event, EventSink};
 use serde::Serialize;
 
 /// Writes every event as one line of JSON, without omitting any, and flushes it.
@@ -15,17 +13,6 @@ use serde::Serialize;
 pub struct Json {
     out: Mutex<Option<Box<dyn Write + Send>>>,
     cluster: Option<&'static str>,
-    changed: AtomicBool,
-    failure: Arc<Mutex<Option<FailureFields>>>,
-}
-
-/// What the last event of a failed run has beyond [`EventKind::RunFinished`].
-#[derive(Clone, Debug, Serialize)]
-pub struct FailureFields {
-    /// The refusal's code, or else the outcome.
-    pub code: &'static str,
-    /// The suggested commands, each as its program and its arguments.
-    pub commands: Vec<Vec<String>>,
 }
 
 #[derive(Serialize)]
@@ -34,33 +21,18 @@ struct Line {
     cluster: Option<&'static str>,
     #[serde(flatten)]
     event: Event,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    changed: Option<bool>,
-    #[serde(flatten)]
-    failure: Option<FailureFields>,
 }
 
 impl Json {
     /// Writes to `out`.
     pub fn new(out: impl Write + Send + 'static) -> Self {
-        Self {
-            out: Mutex::new(Some(Box::new(out))),
-            cluster: None,
-            changed: AtomicBool::new(false),
-            failure: Arc::default(),
-        }
+        Self { out: Mutex::new(Some(Box::new(out))), cluster: None }
     }
 
     /// Adds the field `cluster` to every event, if the process serves several.
     #[must_use]
     pub fn of_cluster(self, cluster: Option<&'static str>) -> Self {
         Self { cluster, ..self }
-    }
-
-    /// Adds what `failure` holds by then to the last event of a run.
-    #[must_use]
-    pub fn with_failure(self, failure: Arc<Mutex<Option<FailureFields>>>) -> Self {
-        Self { failure, ..self }
     }
 
     /// Writes to the process's stdout.
@@ -75,15 +47,8 @@ impl Json {
 }
 
 impl EventSink for Json {
-    fn mark_changed(&self) {
-        self.changed.store(true, Ordering::SeqCst);
-    }
-
     fn emit(&self, event: Event) {
-        let changed =
-            matches!(event.kind, EventKind::RunFinished { .. }).then(|| self.changed.swap(false, Ordering::SeqCst));
-        let failure = changed.and_then(|_| self.failure.lock().take());
-        let Ok(mut line) = serde_json::to_vec(&Line { cluster: self.cluster, event, changed, failure }) else { return };
+        let Ok(mut line) = serde_json::to_vec(&Line { cluster: self.cluster, event }) else { return };
         line.push(b'\n');
         let mut out = self.out.lock();
         if let Some(stream) = out.as_mut() {

@@ -5,7 +5,7 @@
 
 pub use buffer::Buffer;
 pub use fanout::{Background, Fanout};
-pub use json::{FailureFields, Json};
+pub use json::Json;
 pub use lines::{Lines, LinesOptions};
 pub use printer::{ColorChoice, Printer, Stream, Style};
 pub use record::RunRecord;

@@ -176,7 +176,7 @@ impl Inner {
                 self.line(at, &format!("undo {step}: {}: {}", style.alarm("failed"), style.clean(error)));
                 self.line(at, &format!("undo {step}: do this: {}", style.clean(remedy)));
             }
-            EventKind::RunFinished { outcome, exit_status, message, hints, duration } => {
+            EventKind::RunFinished { outcome, exit_status, message, hints, duration, .. } => {
                 let outcome = outcome.name();
                 let outcome = if *exit_status == 0 { style.green(outcome) } else { style.alarm(outcome) };
                 self.line(at, &phrases::ended(&outcome, *duration, message, style));

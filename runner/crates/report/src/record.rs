@@ -16,7 +16,7 @@ use runner_core::cluster::MemberId;
 use runner_core::cluster::oracle::Forecast;
 use runner_core::event::{Event, EventKind, EventSink, Progress, Usage};
 use runner_core::milestone::{Milestone, Milestones};
-use runner_core::summary::{Author, RunSummary};
+use runner_core::summary::Author;
 use runner_core::terms::{self, Severity, VerdictKind};
 
 pub(crate) mod summary;
@@ -187,11 +187,10 @@ impl RunRecord {
         // Names, addresses and plugins' words are private.
         whole_file::write_private(path, format!("{}\n", self.to_json()).as_bytes())
     }
-}
 
-impl From<&Milestones> for RunRecord {
-    fn from(milestones: &Milestones) -> Self {
-        let mut record = Record::default();
+    /// Returns the record of a command that emits only milestones.
+    pub fn of_milestones(milestones: &Milestones, changed: bool) -> Self {
+        let mut record = Record { changed, ..Record::default() };
         record.summary.author = Some(Author::current());
         for (at, milestone) in milestones.list.clone() {
             record.take_milestone(at, milestone);
@@ -201,18 +200,8 @@ impl From<&Milestones> for RunRecord {
 }
 
 impl EventSink for RunRecord {
-    fn mark_changed(&self) {
-        self.record.lock().changed = true;
-    }
-
     fn keeps_summary(&self) -> bool {
         true
-    }
-
-    fn summarize(&self, summary: &RunSummary) {
-        let mut record = self.record.lock();
-        let passed = record.plugins.iter().filter(|(_, plugin)| plugin.has_passed()).map(|(name, _)| name.clone());
-        record.summary = Summary { passed_plugins: passed.collect(), ..summary.into() };
     }
 
     fn emit(&self, event: Event) {
@@ -226,6 +215,13 @@ impl Record {
         // An undo that found nothing to do has no event for its end.
         if matches!(event.kind, EventKind::Undoing { .. } | EventKind::StepStarted { .. } | EventKind::RunFinished { .. }) {
             self.undo.iter_mut().filter(|u| u.state == "running").for_each(|u| u.state = "nothing");
+        }
+        if let EventKind::RunFinished { details, .. } = &event.kind {
+            self.changed = details.changed;
+            if let Some(summary) = details.summary.as_deref() {
+                let passed = self.plugins.iter().filter(|(_, plugin)| plugin.has_passed()).map(|(name, _)| name.clone());
+                self.summary = Summary { passed_plugins: passed.collect(), ..summary.into() };
+            }
         }
         if let Some(milestone) = Milestone::of(&event.kind) {
             return self.take_milestone(at, milestone);

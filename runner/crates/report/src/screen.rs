@@ -159,7 +159,7 @@ impl Screen {
                 lines.extend(wrap(&remedy, width.saturating_sub(4)).iter().map(|l| format!("    {}", style.bold(l))));
                 return lines;
             }
-            EventKind::RunFinished { outcome, exit_status, message, hints, duration } => {
+            EventKind::RunFinished { outcome, exit_status, message, hints, duration, .. } => {
                 return self.close(outcome.name(), *exit_status, message, hints, *duration, width);
             }
         }

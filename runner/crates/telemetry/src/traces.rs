@@ -234,6 +234,7 @@ mod tests {
             message: secret(),
             hints: Vec::new(),
             duration: Duration::ZERO,
+            details: Default::default(),
         });
 
         let spans = exported.0.lock().unwrap().clone();

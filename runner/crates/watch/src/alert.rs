@@ -59,7 +59,14 @@ async fn deliver(trouble: Option<Problem>, subject: &str, relief: &str, alerts: 
     };
     let events = [
         EventKind::RunStarted { run: "watch".to_owned(), operation: RunKind::Check, member: subject.to_owned() },
-        EventKind::RunFinished { outcome, exit_status: outcome.exit_status(), message, hints, duration: Duration::ZERO },
+        EventKind::RunFinished {
+            outcome,
+            exit_status: outcome.exit_status(),
+            message,
+            hints,
+            duration: Duration::ZERO,
+            details: Default::default(),
+        },
     ];
     for answer in notifiers.notify(&events.map(Event::now)).await {
         answer.result.map_err(|fault| Problem::new(format!("{} was not told: {}", answer.plugin, fault.message)))?;

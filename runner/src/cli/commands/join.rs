@@ -23,7 +23,7 @@ pub(crate) struct Args {
     #[arg(long, help_heading = "Member", conflicts_with = "mark_control_plane")]
     standby: bool,
     /// Only run the checks and the policy; change nothing, and call no notifier
-    #[arg(long)]
+    #[arg(long, help_heading = None)]
     dry_run: bool,
 }
 

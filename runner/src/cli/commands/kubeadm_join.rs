@@ -183,10 +183,7 @@ impl JoinArguments for Arguments<'_> {
     }
 
     async fn prepare(&self, joins: bool, defaults: &Defaults) -> Result<Prepared, Failure> {
-        self.join
-            .prepare(joins, &Context { defaults: defaults.clone(), ..self.context.clone() })
-            .await
-            .map_err(Failure::without_code)
+        self.join.prepare(joins, &Context { defaults: defaults.clone(), ..self.context.clone() }).await
     }
 
     async fn check(&self, prepared: Prepared) -> Result<Outcome, Failure> {

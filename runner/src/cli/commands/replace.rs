@@ -28,7 +28,7 @@ pub(crate) struct Args {
     #[arg(long)]
     if_present: bool,
     /// Only run the checks and the policy; change nothing, and call no notifier
-    #[arg(long)]
+    #[arg(long, help_heading = None)]
     dry_run: bool,
     /// With --dry-run, ask about the node that --name and --advertise-address, or --config, describe. That machine is not checked
     #[arg(long, requires = "dry_run")]

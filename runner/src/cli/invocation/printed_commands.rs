@@ -11,7 +11,6 @@ use clap::parser::ValueSource;
 use runner_config::clusters::ClusterEntry;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::printed_command::{PrintedCommand, Program};
-use runner_core::summary::RunSummary;
 use runner_core::text::quote_for_shell;
 use runner_core::{Problem, printed_command};
 use runner_node::member::installer::Installer;
@@ -371,16 +370,8 @@ struct Completing {
 }
 
 impl EventSink for Completing {
-    fn mark_changed(&self) {
-        self.inner.mark_changed();
-    }
-
     fn keeps_summary(&self) -> bool {
         self.inner.keeps_summary()
-    }
-
-    fn summarize(&self, summary: &RunSummary) {
-        self.inner.summarize(summary);
     }
 
     fn emit(&self, event: Event) {

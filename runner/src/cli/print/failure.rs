@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use runner_core::Problem;
-use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::event::{EndDetails, Event, EventKind, EventSink, FailureFields};
 use runner_core::pipeline::{Failure, Outcome, Severity};
 use runner_core::refusal::Code;
 use runner_report::printer::has_printed_data;
-use runner_report::{ColorChoice, FailureFields, Json, Printer};
+use runner_report::{ColorChoice, Json, Printer};
 use serde_json::json;
 
 use crate::cli::invocation::context::{Output, Tally};
@@ -36,7 +36,7 @@ pub(super) struct FailureObserver {
     tally: Arc<Tally>,
     /// A run reports a refusal as a finding, right before it ends.
     refusal: Mutex<Option<Code>>,
-    fields: Arc<Mutex<Option<FailureFields>>>,
+    inner: Arc<dyn EventSink>,
 }
 
 impl FailurePrinter {
@@ -64,11 +64,10 @@ impl FailurePrinter {
             return;
         }
 
-        let json = Json::stdout().with_failure(Arc::new(Mutex::new(Some(fields))));
-        if self.tally.is_changed.load(Ordering::Relaxed) {
-            json.mark_changed();
-        }
-        json.emit(Event::now(EventKind::RunFinished { outcome, exit_status, message, hints, duration: Duration::ZERO }));
+        let changed = self.tally.is_changed.load(Ordering::Relaxed);
+        let details = EndDetails { changed, failure: Some(fields), summary: None };
+        let end = EventKind::RunFinished { outcome, exit_status, message, hints, duration: Duration::ZERO, details };
+        Json::stdout().emit(Event::now(end));
     }
 }
 
@@ -94,33 +93,31 @@ pub(crate) fn print_usage_json(error: &clap::Error, words: &[OsString], program:
 }
 
 impl FailureObserver {
-    pub(super) fn new(commands: PrintedCommands, tally: Arc<Tally>) -> Self {
-        Self { commands, tally, refusal: Mutex::default(), fields: Arc::default() }
-    }
-
-    /// Returns the reader with what this observer finds.
-    pub(super) fn attach(&self, json: Json) -> Json {
-        json.with_failure(Arc::clone(&self.fields))
+    pub(super) fn new(commands: PrintedCommands, tally: Arc<Tally>, inner: Arc<dyn EventSink>) -> Self {
+        Self { commands, tally, refusal: Mutex::default(), inner }
     }
 }
 
 impl EventSink for FailureObserver {
-    fn mark_changed(&self) {
-        self.tally.is_changed.store(true, Ordering::Relaxed);
+    fn keeps_summary(&self) -> bool {
+        self.inner.keeps_summary()
     }
 
-    fn emit(&self, event: Event) {
-        let mut refusal = self.refusal.lock();
-        match &event.kind {
+    fn emit(&self, mut event: Event) {
+        match &mut event.kind {
             EventKind::Finding { source, severity: Severity::Error, code, .. } if source == "runner" => {
-                *refusal = Code::from_name(code);
+                *self.refusal.lock() = Code::from_name(code);
             }
-            EventKind::RunFinished { outcome, exit_status: 1.., message, hints, .. } => {
-                let code = refusal.take().filter(|_| *outcome == Outcome::CheckRefused).map_or(outcome.name(), Code::name);
-                let fields = FailureFields { code, commands: self.commands.list_suggested(message, hints) };
-                *self.fields.lock() = Some(fields);
+            EventKind::RunFinished { outcome, exit_status, message, hints, details, .. } => {
+                self.tally.is_changed.fetch_or(details.changed, Ordering::Relaxed);
+                if *exit_status != 0 {
+                    let refusal = self.refusal.lock().take().filter(|_| *outcome == Outcome::CheckRefused);
+                    let code = refusal.map_or(outcome.name(), Code::name);
+                    details.failure = Some(FailureFields { code, commands: self.commands.list_suggested(message, hints) });
+                }
             }
             _ => {}
         }
+        self.inner.emit(event);
     }
 }

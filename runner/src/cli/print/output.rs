@@ -6,9 +6,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::event::{EndDetails, Event, EventKind, EventSink};
 use runner_core::pipeline::{Finding, Outcome, Severity};
-use runner_core::summary::RunSummary;
 use runner_report::{Background, Fanout, Json, RunRecord};
 
 use super::failure::FailureObserver;
@@ -38,16 +37,16 @@ pub(crate) struct Readers {
 impl Readers {
     /// Creates the readers that the command line asks for.
     pub(crate) fn new(context: &Context, commands: &PrintedCommands) -> Self {
-        let observer = FailureObserver::new(commands.clone(), Arc::clone(&context.tally));
         let background = Arc::new(match context.global.output {
-            Output::Json => Background::spawn(observer.attach(Json::stdout().of_cluster(context.printer.cluster))),
+            Output::Json => Background::spawn(Json::stdout().of_cluster(context.printer.cluster)),
             Output::Text => Background::for_people(&context.printer, context.global.verbose > 0),
         });
         let record = Arc::new(RunRecord::new());
         let sink = Fanout(vec![background.clone() as Arc<dyn EventSink>, record.clone()]);
         let exporters = Fanout(context.telemetry.create_sinks(&context.defaults.distribution, context.printer).collect());
         let (here, outside) = (commands.before(Arc::new(sink)), commands.for_outside().before(Arc::new(exporters)));
-        let readers = Arc::new(Fanout(vec![Arc::new(observer), here, outside]));
+        let both = Arc::new(Fanout(vec![here, outside]));
+        let readers = Arc::new(FailureObserver::new(commands.clone(), Arc::clone(&context.tally), both));
         let warnings = AtomicUsize::new(context.tally.early_warnings.swap(0, Ordering::Relaxed));
         let sink = Arc::new(StartFirst { readers, early: Mutex::new(Some(Vec::new())), warnings });
         Self { sink, record, background }
@@ -70,16 +69,13 @@ pub(crate) fn print_result(outcome: Outcome, message: String, is_changed: bool, 
     context.printer.say(&context.printer.stderr.style.clean(&message));
     context.tally.is_changed.fetch_or(is_changed, Ordering::Relaxed);
     if context.global.output == Output::Json {
-        let json = Json::stdout();
-        if is_changed {
-            json.mark_changed();
-        }
-        json.emit(Event::now(EventKind::RunFinished {
+        Json::stdout().emit(Event::now(EventKind::RunFinished {
             outcome,
             exit_status: 0,
             message,
             hints: Vec::new(),
             duration: Duration::ZERO,
+            details: EndDetails { changed: is_changed, ..EndDetails::default() },
         }));
     }
 }
@@ -109,16 +105,8 @@ pub(crate) fn print_findings(findings: &[Finding], context: &Context) {
 }
 
 impl EventSink for StartFirst {
-    fn mark_changed(&self) {
-        self.readers.mark_changed();
-    }
-
     fn keeps_summary(&self) -> bool {
         self.readers.keeps_summary()
-    }
-
-    fn summarize(&self, summary: &RunSummary) {
-        self.readers.summarize(summary);
     }
 
     fn count_warnings(&self) -> usize {

@@ -5,7 +5,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::Cluster as _;
-use runner_core::event::EventSink as _;
 use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, Finding, Interrupt, Outcome};
 use runner_node::defaults::Defaults;
@@ -65,10 +64,7 @@ impl Host for Context {
             traces.add_run(milestones);
         }
         let path = state.record_file(&milestones.run);
-        let document = RunRecord::from(milestones);
-        if is_changed {
-            document.mark_changed();
-        }
+        let document = RunRecord::of_milestones(milestones, is_changed);
         if let Err(error) = document.write(&path) {
             self.warn(&format!("the run's record could not be written to {}: {error}", path.display()));
         }

@@ -67,7 +67,7 @@ impl OwnPolicy {
 
     /// Fails if the requirement's key is damaged.
     pub(crate) fn judge(&self, keys: &PolicyKeys) -> Result<Option<RequirementStatus>, Failure> {
-        let Some(requirement) = keys.read_requirement().map_err(|refusal| refusal.without_code())? else { return Ok(None) };
+        let Some(requirement) = keys.read_requirement()? else { return Ok(None) };
         let applied = self.resolve(&keys.list_stored()).map(|set| set.list_policies()).unwrap_or_default();
         let objection = match &self.own {
             Err(failure) if requirement.later_key.is_none() => {

@@ -40,7 +40,7 @@ fn grants() -> Grants {
 async fn ask(live: &SystemProvider, ask: HostRequest) -> Result<HostResponse, HostError> {
     let grants = grants();
     grants.permit(&ask)?;
-    live.answer("test", &grants, &ask).await
+    live.answer("test", &grants, &ask, 16 << 20).await
 }
 
 fn get(api_version: &str, kind: &str, namespace: Option<&str>, name: &str) -> HostRequest {
@@ -295,7 +295,7 @@ async fn secret(live: &SystemProvider, namespace: &str, name: &str, key: &str) -
     let grants = Grants { secrets, ..Grants::default() };
     let ask = HostRequest::Secret { name: "hook".into() };
     grants.permit(&ask)?;
-    live.answer("test", &grants, &ask).await
+    live.answer("test", &grants, &ask, 16 << 20).await
 }
 
 #[tokio::test]

@@ -20,7 +20,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 async fn ask(live: &SystemProvider, grant: &ProbesGrant, ask: HostRequest) -> Result<HostResponse, HostError> {
     let grants = Grants { probes: Some(grant.clone()), ..Grants::default() };
     grants.permit(&ask)?;
-    live.answer("test", &grants, &ask).await
+    live.answer("test", &grants, &ask, 16 << 20).await
 }
 
 async fn kind(live: &SystemProvider, grant: &ProbesGrant, question: HostRequest) -> String {

@@ -168,7 +168,13 @@ struct World;
 
 #[async_trait]
 impl CapabilityProvider for World {
-    async fn answer(&self, _plugin: &str, _grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError> {
+    async fn answer(
+        &self,
+        _plugin: &str,
+        _grants: &Grants,
+        ask: &HostRequest,
+        _limit: usize,
+    ) -> Result<HostResponse, HostError> {
         match ask {
             HostRequest::Random { len } => Ok(HostResponse::Bytes(vec![7; *len as usize])),
             HostRequest::Memory => Ok(HostResponse::Space(Space { total: 8 << 30, available: 1 << 30 })),

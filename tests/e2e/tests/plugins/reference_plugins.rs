@@ -295,6 +295,7 @@ fn events() -> [Event; 2] {
             message: "cp-4 is a voter".to_owned(),
             hints: Vec::new(),
             duration: Duration::from_millis(4200),
+            details: Default::default(),
         }),
     ]
 }

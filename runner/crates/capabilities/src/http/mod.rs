@@ -11,7 +11,7 @@ pub use connect::{Resolve, SystemResolver};
 pub(super) use files::{check_public_parts, read_identity};
 use proxy::Logins;
 pub(super) use proxy::check_login;
-use runner_config::capabilities::{Header, HostError, HostResponse, HttpRequest, HttpResponse, response_limit};
+use runner_config::capabilities::{Header, HostError, HostResponse, HttpRequest, HttpResponse};
 use runner_config::grants::Grants;
 use runner_config::grants::http::{DELAY_HEADER, allowing, origin, read_delay, read_url};
 
@@ -60,8 +60,13 @@ impl Http {
     }
 
     /// Sends a request that the grants permit, within its own time limit.
-    pub(super) async fn send(&self, grants: &Grants, request: &HttpRequest) -> Result<HostResponse, HostError> {
-        let answer = self.follow(grants, request);
+    pub(super) async fn send(
+        &self,
+        grants: &Grants,
+        request: &HttpRequest,
+        max_bytes: usize,
+    ) -> Result<HostResponse, HostError> {
+        let answer = self.follow(grants, request, max_bytes);
         let response = match request.timeout_ms.map(|ms| Duration::from_millis(ms.into())) {
             None => answer.await?,
             Some(limit) => timeout(limit, answer).await.map_err(|_| {
@@ -72,7 +77,7 @@ impl Http {
         Ok(HostResponse::Http(response))
     }
 
-    async fn follow(&self, grants: &Grants, request: &HttpRequest) -> Result<HttpResponse, HostError> {
+    async fn follow(&self, grants: &Grants, request: &HttpRequest, max_bytes: usize) -> Result<HttpResponse, HostError> {
         let HttpRequest { method, url, mut headers, body, .. } = request.clone();
         headers.retain(|header| !header.name.eq_ignore_ascii_case(DELAY_HEADER));
         let delay = read_delay(request)?;
@@ -82,7 +87,7 @@ impl Http {
 
         let mut hop = Hop { method, url: read_url(&url)?, headers, body };
         for followed in 0.. {
-            let response = self.exchange(grants, &hop).await.map_err(|refused| match followed {
+            let response = self.exchange(grants, &hop, max_bytes).await.map_err(|refused| match followed {
                 0 => refused,
                 // The plugin knows the URL that it gave, but not where it was redirected to.
                 _ => HostError::new(&refused.kind, format!("redirected to {}: {}", origin(&hop.url), refused.message)),
@@ -98,7 +103,7 @@ impl Http {
     }
 
     /// Sends one request if the grants allow it, and returns its answer.
-    async fn exchange(&self, grants: &Grants, hop: &Hop) -> Result<HttpResponse, HostError> {
+    async fn exchange(&self, grants: &Grants, hop: &Hop, max_bytes: usize) -> Result<HttpResponse, HostError> {
         let allowing = allowing(&grants.http, &hop.method, &hop.url)?;
         let route = allowing.first().and_then(|grant| self.logins.find_route(grant));
         let stream = match &route {
@@ -107,7 +112,7 @@ impl Http {
         };
         // What is sent through a tunnel reaches the server, which must not see the proxy's credentials.
         let forwarder = route.as_ref().filter(|_| hop.url.scheme() == "http");
-        exchange::exchange(stream, hop, forwarder, response_limit()).await
+        exchange::exchange(stream, hop, forwarder, max_bytes).await
     }
 }
 

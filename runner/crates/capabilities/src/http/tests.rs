@@ -15,7 +15,6 @@ use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::*;
-use runner_config::capabilities::with_response_limit;
 use runner_config::grants::HttpGrant;
 
 mod grant_files;
@@ -153,7 +152,7 @@ fn request(method: &str, url: &str) -> HttpRequest {
 
 async fn send(http: &Http, grants: &Grants, request: &HttpRequest) -> Result<HttpResponse, HostError> {
     grants.permit(&runner_config::capabilities::HostRequest::Http(request.clone()))?;
-    match http.send(grants, request).await? {
+    match http.send(grants, request, 16 << 20).await? {
         HostResponse::Http(response) => Ok(response),
         other => panic!("{other:?}"),
     }
@@ -360,7 +359,7 @@ async fn what_is_too_large_is_cut_off_where_it_comes_from() {
     ] {
         let server = Server::plain(answer).await;
         let grants = local(&["127.0.0.1"], &[server.port]);
-        let refused = with_response_limit(4000, get(&grants, &server.url("/"))).await.unwrap_err();
+        let refused = Http::default().send(&grants, &request("GET", &server.url("/")), 4000).await.unwrap_err();
         assert_eq!(refused.kind, "too-large", "{refused}");
     }
     for head in ["HTTP/1.1 200 OK\r\nX-Endless: ", "HTTP/1.1 200 OK\r\nX"] {

@@ -2,7 +2,7 @@
 
 use kube::Client;
 
-use runner_config::capabilities::{HostError, response_limit};
+use runner_config::capabilities::HostError;
 use runner_kubernetes::{TransportError, send_request, status_message};
 
 /// The most bytes that all answers for one request of a plugin may have together: half of what a plugin may exchange
@@ -17,8 +17,8 @@ pub(super) struct ResponseBudget {
 
 impl ResponseBudget {
     /// The budget for answers that the plugin gets: at most as much as it may still receive.
-    pub(super) fn of_the_caller() -> Self {
-        Self::of(LARGEST.min(response_limit()))
+    pub(super) fn of_the_caller(limit: usize) -> Self {
+        Self::of(LARGEST.min(limit))
     }
 
     /// The budget for what runner reads to find the answer.

@@ -50,17 +50,18 @@ impl Kubernetes {
 
     /// Answers a request that the grants permit. Checks them again once the API has said whether the kind is
     /// namespaced.
-    pub(super) async fn answer(&self, grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError> {
+    pub(super) async fn answer(&self, grants: &Grants, ask: &HostRequest, limit: usize) -> Result<HostResponse, HostError> {
         in_time(async {
             match ask {
                 HostRequest::KubernetesGet { api_version, kind, namespace, name } => {
                     let resource = self.resource(grants, ask, api_version, kind).await?;
-                    let object = self.get(&resource, namespace.as_deref(), name, ResponseBudget::of_the_caller()).await?;
+                    let object =
+                        self.get(&resource, namespace.as_deref(), name, ResponseBudget::of_the_caller(limit)).await?;
                     Ok(HostResponse::Object(object.map(|object| object.to_string())))
                 }
                 HostRequest::KubernetesList { api_version, kind, namespace, selector } => {
                     let resource = self.resource(grants, ask, api_version, kind).await?;
-                    self.list(&resource, namespace.as_deref(), selector.clone()).await.map(HostResponse::Objects)
+                    self.list(&resource, namespace.as_deref(), selector.clone(), limit).await.map(HostResponse::Objects)
                 }
                 _ => Err(HostError::denied("this is not a read from Kubernetes")),
             }
@@ -121,11 +122,12 @@ impl Kubernetes {
         resource: &Resource,
         namespace: Option<&str>,
         selector: Option<String>,
+        limit: usize,
     ) -> Result<Vec<String>, HostError> {
         let what = format!("a list of {}", resource.kind);
         let url = Request::new(resource.path(namespace));
         let mut params = ListParams { label_selector: selector, limit: Some(PAGE), ..ListParams::default() };
-        let (mut found, mut budget) = (Vec::new(), ResponseBudget::of_the_caller());
+        let (mut found, mut budget) = (Vec::new(), ResponseBudget::of_the_caller(limit));
         for _ in 0..MOST_PAGES {
             let request = url.list(&params).map_err(|e| HostError::invalid(format!("{what} cannot be requested: {e}")))?;
             let body = fetch(self.client().await?, request, &what, &mut budget).await?;

@@ -6,7 +6,6 @@
 use async_trait::async_trait;
 
 pub use none::NoCapabilities;
-pub use response_limit::{response_limit, with_response_limit};
 
 use crate::grants::Grants;
 pub use crate::grants::{
@@ -15,7 +14,6 @@ pub use crate::grants::{
 };
 
 mod none;
-mod response_limit;
 
 /// Answers plugins' requests: from the real world, a recording or a scenario.
 #[async_trait]
@@ -23,8 +21,15 @@ pub trait CapabilityProvider: Send + Sync {
     /// Answers a request that the grants permit. If the provider learns of another target on the way (the address of a
     /// name, or where a redirect leads), it checks that against the grants, too.
     ///
+    /// A response of more than `limit` bytes is refused at its source, and not held in memory first.
     /// The caller limits the time. Dropping the future ends everything that it began.
-    async fn answer(&self, plugin: &str, grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError>;
+    async fn answer(
+        &self,
+        plugin: &str,
+        grants: &Grants,
+        ask: &HostRequest,
+        limit: usize,
+    ) -> Result<HostResponse, HostError>;
 
     /// Prepares for a plugin with these grants, before the cluster is changed. Returns the secrets that the plugin may
     /// learn, by name, so that they can be redacted from all that it says. A provider that wraps another one passes

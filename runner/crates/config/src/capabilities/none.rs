@@ -11,7 +11,7 @@ pub struct NoCapabilities;
 
 #[async_trait]
 impl CapabilityProvider for NoCapabilities {
-    async fn answer(&self, _: &str, _: &Grants, _: &HostRequest) -> Result<HostResponse, HostError> {
+    async fn answer(&self, _: &str, _: &Grants, _: &HostRequest, _limit: usize) -> Result<HostResponse, HostError> {
         Err(HostError::new("unavailable", "no capability is available while a component is only inspected"))
     }
 }

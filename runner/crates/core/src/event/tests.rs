@@ -67,6 +67,7 @@ fn every_kind() -> Vec<EventKind> {
             message: text(),
             hints: vec![text()],
             duration: time,
+            details: Default::default(),
         },
     ]
 }

@@ -104,18 +104,14 @@ async fn close(mut run: Run, ending: Ending, interrupt: &Interrupt) -> Conclusio
         tracing::warn!("{}", render_plainly(&failure.message));
     }
 
-    let finished = Event::now(describe_end(&run, &conclusion));
+    let mut finished = Event::now(describe_end(&run, &conclusion, is_changed));
     let began = begin(&mut run, Step::Announce);
     if !run.checks.is_redundant {
         steps::announce(&mut run, &finished).await;
     }
     finish(&mut run, Step::Announce, began, String::new());
-    if keeps_summary {
-        run.services.sink.summarize(&summary::build(&run, members.map(|(_, list)| list)));
-    }
-
-    if is_changed && !run.checks.is_redundant {
-        run.services.sink.mark_changed();
+    if keeps_summary && let EventKind::RunFinished { details, .. } = &mut finished.kind {
+        details.summary = Some(Box::new(summary::build(&run, members.map(|(_, list)| list))));
     }
     run.services.sink.emit(finished);
     conclusion

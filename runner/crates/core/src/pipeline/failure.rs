@@ -68,12 +68,6 @@ impl Failure {
         Self::new(outcome, self.problem)
     }
 
-    /// Returns the failure with its outcome as its code, where the released output has no other code.
-    #[must_use]
-    pub fn without_code(self) -> Self {
-        Self::new(self.outcome, self.problem)
-    }
-
     /// Returns the message, with a refusal's codes in square brackets.
     pub fn write_headline(&self) -> String {
         self.codes.iter().fold(self.message.clone(), |text, code| format!("{text} [{}]", code.name()))

@@ -52,7 +52,7 @@ pub(super) fn report(run: &mut Run, failure: Failure) -> Failure {
         let finding = Finding { remedy: failure.hints.first().cloned(), ..Finding::error(code.name(), &failure.message) };
         run.emit(finding.to_event());
     }
-    failure.without_code()
+    Failure::new(failure.outcome, failure.problem)
 }
 
 /// Reports findings of runner itself, and counts them.

@@ -39,7 +39,7 @@ pub async fn plan_replacement(cluster: &dyn Cluster, view: &View, id: MemberId) 
     }
     let first = seen.member.learner || !seen.healthy();
     if first {
-        check_removal(&view, id).map_err(Failure::without_code)?;
+        check_removal(&view, id)?;
     }
     Ok(Replaced { member: seen.member.clone(), first })
 }
@@ -96,5 +96,5 @@ pub async fn check_lost_voter(
         };
         return Err(Failure::new(Outcome::CheckRefused, format!("--replace: {label} is running")).hint(hint));
     }
-    check_removal(view, old.member.id).map(drop).map_err(Failure::without_code)
+    check_removal(view, old.member.id).map(drop)
 }

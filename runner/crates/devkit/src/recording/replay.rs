@@ -96,7 +96,13 @@ fn name_missing_secrets(recorded: &Recorded) -> Option<String> {
 
 #[async_trait]
 impl CapabilityProvider for ReplayProvider {
-    async fn answer(&self, _plugin: &str, _grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError> {
+    async fn answer(
+        &self,
+        _plugin: &str,
+        _grants: &Grants,
+        ask: &HostRequest,
+        _limit: usize,
+    ) -> Result<HostResponse, HostError> {
         match self.take(ask) {
             Err(refused) if refused.kind == Exchange::UNANSWERED => std::future::pending().await,
             answer => answer,

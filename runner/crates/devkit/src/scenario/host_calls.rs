@@ -351,7 +351,13 @@ impl HostCalls {
 
 #[async_trait]
 impl CapabilityProvider for HostCalls {
-    async fn answer(&self, _plugin: &str, _grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError> {
+    async fn answer(
+        &self,
+        _plugin: &str,
+        _grants: &Grants,
+        ask: &HostRequest,
+        _limit: usize,
+    ) -> Result<HostResponse, HostError> {
         let mut state = self.state.lock();
         if let Some(i) = self.find(&state, ask) {
             state.used[i] += 1;
@@ -497,16 +503,16 @@ mod tests {
         let grants = Grants::default();
         let get = |key: &str| HostRequest::EtcdGet { key: key.into() };
         assert_eq!(calls.differences().len(), 1);
-        assert!(calls.answer("p", &grants, &get("a")).await.is_ok());
+        assert!(calls.answer("p", &grants, &get("a"), 16 << 20).await.is_ok());
         assert_eq!(calls.differences(), Vec::<String>::new());
-        assert!(calls.answer("p", &grants, &get("a")).await.is_err());
+        assert!(calls.answer("p", &grants, &get("a"), 16 << 20).await.is_err());
         assert_eq!(calls.differences(), [r#"unexpected host call: etcdGet {"key":"a"}"#]);
         let random = || HostCalls::new(&[], false);
         let (a, b) = (random(), random());
         let ask = HostRequest::Random { len: 8 };
-        assert_eq!(a.answer("p", &grants, &ask).await, b.answer("p", &grants, &ask).await);
+        assert_eq!(a.answer("p", &grants, &ask, 16 << 20).await, b.answer("p", &grants, &ask, 16 << 20).await);
         let ordered =
             HostCalls::new(&[call(json!({ "etcdGet": { "key": "a" } }), 1), call(json!({ "etcdGet": {} }), 1)], true);
-        assert!(ordered.answer("p", &grants, &get("b")).await.is_err());
+        assert!(ordered.answer("p", &grants, &get("b"), 16 << 20).await.is_err());
     }
 }

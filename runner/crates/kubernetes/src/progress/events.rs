@@ -92,7 +92,15 @@ mod tests {
         let ended = |outcome| {
             let hints = vec!["etcdctl alarm disarm".to_owned()];
             let message = "ü".repeat(2_000);
-            of(EventKind::RunFinished { outcome, exit_status: 1, message, hints, duration: Duration::ZERO }).unwrap()
+            of(EventKind::RunFinished {
+                outcome,
+                exit_status: 1,
+                message,
+                hints,
+                duration: Duration::ZERO,
+                details: Default::default(),
+            })
+            .unwrap()
         };
         assert!(ended(Outcome::Stuck).note.unwrap().len() <= 1_024);
         let reasons = [Outcome::CheckRefused, Outcome::PluginFailed, Outcome::RolledBack, Outcome::Stuck, Outcome::Joined]

@@ -169,6 +169,7 @@ mod tests {
                 message: "x".repeat(9_000),
                 hints: Vec::new(),
                 duration: Duration::ZERO,
+                details: Default::default(),
             },
         });
         assert!(progress.text().len() < 2_000 && progress.text().contains("CheckRefused"));

@@ -157,10 +157,16 @@ impl RunConfig {
 
 #[async_trait]
 impl CapabilityProvider for Silent {
-    async fn answer(&self, plugin: &str, grants: &Grants, ask: &HostRequest) -> Result<HostResponse, HostError> {
+    async fn answer(
+        &self,
+        plugin: &str,
+        grants: &Grants,
+        ask: &HostRequest,
+        limit: usize,
+    ) -> Result<HostResponse, HostError> {
         match ask {
-            HostRequest::Random { .. } => self.0.answer(plugin, grants, ask).await,
-            _ => NoCapabilities.answer(plugin, grants, ask).await,
+            HostRequest::Random { .. } => self.0.answer(plugin, grants, ask, limit).await,
+            _ => NoCapabilities.answer(plugin, grants, ask, limit).await,
         }
     }
 

@@ -142,7 +142,14 @@ fn every_kind() -> Vec<EventKind> {
         EventKind::Undoing { step },
         EventKind::Undone { step, summary: text() },
         EventKind::UndoFailed { step, error: text(), remedy: text() },
-        EventKind::RunFinished { outcome: Outcome::Stuck, exit_status: 16, message: text(), hints: vec![text()], duration },
+        EventKind::RunFinished {
+            outcome: Outcome::Stuck,
+            exit_status: 16,
+            message: text(),
+            hints: vec![text()],
+            duration,
+            details: Default::default(),
+        },
     ]
 }
 

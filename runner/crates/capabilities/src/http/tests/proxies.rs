@@ -50,7 +50,7 @@ fn write_login(dir: &std::path::Path) -> Option<SecretSource> {
 
 async fn ask(http: Http, grants: &Grants, url: &str) -> Result<HostResponse, HostError> {
     let provider = SystemProvider { http, ..SystemProvider::default() };
-    provider.answer("p", grants, &HostRequest::Http(request("GET", url))).await
+    provider.answer("p", grants, &HostRequest::Http(request("GET", url)), 16 << 20).await
 }
 
 #[tokio::test]

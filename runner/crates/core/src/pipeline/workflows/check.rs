@@ -78,6 +78,6 @@ async fn check(
 
     // The report is what a check is for, so wait for the plugins in monitor mode, too.
     findings::tell_monitored(&mut run, MONITOR_TIMEOUT).await;
-    run.emit(describe_end(&run, &conclusion));
+    run.emit(describe_end(&run, &conclusion, false));
     Ok(conclusion)
 }

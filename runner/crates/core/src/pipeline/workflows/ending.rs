@@ -2,7 +2,7 @@
 
 use crate::Problem;
 use crate::cluster::Member;
-use crate::event::EventKind;
+use crate::event::{EndDetails, EventKind};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::undo_step;
 use crate::pipeline::{Conclusion, Failure, steps};
@@ -41,13 +41,14 @@ impl Ending {
 }
 
 /// Returns the last event of a run.
-pub(in crate::pipeline) fn describe_end(run: &Run, conclusion: &Conclusion) -> EventKind {
+pub(in crate::pipeline) fn describe_end(run: &Run, conclusion: &Conclusion, is_changed: bool) -> EventKind {
     EventKind::RunFinished {
         outcome: conclusion.outcome,
         exit_status: conclusion.outcome.exit_status(),
         message: conclusion.message.clone(),
         hints: conclusion.hints.clone(),
         duration: run.started.elapsed(),
+        details: EndDetails { changed: is_changed && !run.checks.is_redundant, ..EndDetails::default() },
     }
 }
 

@@ -106,7 +106,8 @@ fn append_about(project: &Project, component: &Path) -> Result<(), Problem> {
 /// Puts the finished component in its place in one step.
 fn put(from: &Path, place: &Path) -> Result<(), Problem> {
     let component = std::fs::read(from).map_err(|e| files::problem("read", from, &e))?;
-    runner_core::whole_file::write_public(place, &component).map_err(|e| files::problem("write", place, &e))
+    runner_core::whole_file::write_public(place, &component).map_err(|e| files::problem("write", place, &e))?;
+    std::fs::remove_file(from).map_err(|e| files::problem("remove", from, &e))
 }
 
 /// Checks that a component keeps the promises of its project file.
