@@ -10,7 +10,7 @@ use super::limits::Meter;
 use super::record::Exchange;
 use super::redact::Redactor;
 use runner_config::capabilities::{
-    self, CapabilityProvider, HostError, HostRequest, HostResponse, HttpRequest, HttpResponse,
+    CapabilityProvider, HostError, HostRequest, HostResponse, HttpRequest, HttpResponse,
 };
 use runner_config::grants::Grants;
 
