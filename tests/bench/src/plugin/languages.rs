@@ -73,17 +73,20 @@ async fn one(name: String, component: &Path, cache: &Path, rounds: usize) -> Res
     Ok(Language { name, instance: spread(&instances)?, call: spread(&calls)?, call_by_instance })
 }
 
-/// Compiles the component, and links each of its imports to a function that fails, but for the clock: Go reads it at
-/// its start.
+/// Compiles the component, and links each of its imports to a function that fails, but for the clock and random bytes: Go
+/// reads both at its start.
 fn prepared(component: &Path) -> wasmtime::Result<InstancePre<()>> {
     let engine = Engine::default();
     let component = Component::from_file(&engine, component)?;
     let mut linker = Linker::new(&engine);
     linker.define_unknown_imports_as_traps(&component)?;
     linker.allow_shadowing(true);
-    for (name, _) in component.component_type().imports(&engine).filter(|(name, _)| name.starts_with("runner:plugin/clock@"))
-    {
-        linker.instance(name)?.func_wrap("now-ms", |_, (): ()| Ok((CLOCK_MS,)))?;
+    for (name, _) in component.component_type().imports(&engine) {
+        if name.starts_with("runner:plugin/clock@") {
+            linker.instance(name)?.func_wrap("now-ms", |_, (): ()| Ok((CLOCK_MS,)))?;
+        } else if name.starts_with("runner:plugin/random@") {
+            linker.instance(name)?.func_wrap("bytes", |_, (length,): (u32,)| Ok((vec![1_u8; length as usize],)))?;
+        }
     }
     linker.instantiate_pre(&component)
 }
