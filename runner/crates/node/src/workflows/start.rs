@@ -230,6 +230,12 @@ async fn start(
 async fn find_unreported_exit(installation: &Installation, failure: &Failure) -> Option<ExitLog> {
     // A supervisor that waits before its next attempt does not report an end.
     if failure.outcome == Outcome::TimedOut {
+        let log = installation.read_exit_log().await?;
+        if log.find_fatal_line().is_some() {
+            return Some(log);
+        }
+        // An etcd that was started a moment ago has not opened its data yet, and looks like one that was killed.
+        sleep(EXIT_TIMEOUT).await;
         return installation.read_exit_log().await;
     }
     if failure.outcome != Outcome::RolledBack || !matches!(installation, Installation::StaticPod(_)) {
