@@ -334,11 +334,17 @@ impl World {
         self.simulation.harms().into_iter().next().map_or(Ok(()), Err)
     }
 
+    /// Checks that nobody was harmed, and that the cluster's history is true.
+    pub fn others_are_whole(&self) -> Result<(), String> {
+        self.simulation.judge_history()?;
+        self.check_nobody_is_harmed()
+    }
+
     /// Checks that the run left everything of others alone, however it ended: no member that was there before is gone,
     /// no member was removed that the run had not added, and the run never had two learners at once. The member that the
     /// run replaces may be gone.
-    pub fn others_are_whole(&self) -> Result<(), String> {
-        self.check_changes()?;
+    pub fn check_nobody_is_harmed(&self) -> Result<(), String> {
+        self.simulation.harms().into_iter().next().map_or(Ok(()), Err)?;
         let (now, before) = (self.simulation.members(), self.simulation.baseline());
         let replaced = |id| self.plan.replaces.as_ref().is_some_and(|old| old.member.id == id);
         if let Some(lost) = before.members.iter().find(|m| now.get(m.id).is_none() && !replaced(m.id)) {

@@ -67,9 +67,9 @@ fn over_lies(seed: u64) -> (u64, std::result::Result<Option<bool>, String>) {
         on.store(false, Ordering::Relaxed);
         world.mend().await;
     });
-    // A run that is told that its member is gone does nothing more. That the member is promoted or gone can only be
-    // expected if etcd tells the truth.
-    let seen = world.others_are_whole().map_err(|what| format!("{what}\n{}", world.story()));
+    // A run that is told that its member is gone does nothing more. That the member is promoted or gone, and that the
+    // history is true, can only be expected if etcd tells the truth.
+    let seen = world.check_nobody_is_harmed().map_err(|what| format!("{what}\n{}", world.story()));
     let seen = seen.map(|()| world.judge().ok());
     (lies.load(Ordering::Relaxed), seen)
 }

@@ -54,7 +54,7 @@ fn list_voters_after(change: &Change) -> Vec<&str> {
     names
 }
 
-fn has_finding(world: &World, wanted: &str) -> bool {
+pub(crate) fn has_finding(world: &World, wanted: &str) -> bool {
     world.events().iter().any(|event| matches!(&event.kind, EventKind::Finding { code, .. } if code == wanted))
 }
 

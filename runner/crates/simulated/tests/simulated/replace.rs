@@ -8,6 +8,8 @@ use runner_core::workflow::RemovalCondition;
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Moment, MutationKind};
 
+use crate::changes::has_finding;
+
 /// A world in which the newcomer takes the place of the last of this many voters, which is running or down.
 pub(crate) fn replacing(version: &str, voters: usize, down: bool, faults: Faults) -> World {
     let mut world = World::of(version, voters, faults);
@@ -76,7 +78,7 @@ fn a_replacement_notices_that_the_member_has_left_since_it_was_chosen() {
     assert_eq!(virtually(removal.run(Operation::Join)).outcome, Outcome::Removed);
 
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::CheckRefused);
-    assert!(world.story().contains("replaced-member-gone") && world.simulation.added().is_empty(), "{}", world.story());
+    assert!(has_finding(&world, "replaced-member-gone") && world.simulation.added().is_empty(), "{}", world.story());
 }
 
 #[test]

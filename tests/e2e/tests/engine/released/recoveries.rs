@@ -95,8 +95,12 @@ async fn assert_recovered(site: &Site, journal: &Path) {
     assert_eq!(site.stage.node.client().await.member_list().await.unwrap().members().len(), 1);
 }
 
+/// Where a stored journal has the settings for copying the database. A recovery has never read them.
+const UNUSED_FIELDS: [&str; 2] = [".plan.seed", ".copyRate"];
+
 pub(super) fn assert_contains(whole: &Value, part: &Value, path: &str) {
     match part {
+        _ if UNUSED_FIELDS.iter().any(|field| path.ends_with(field)) => {}
         Value::Object(entries) => {
             entries.iter().for_each(|(key, value)| assert_contains(&whole[key], value, &format!("{path}.{key}")));
         }

@@ -13,9 +13,10 @@ const MAX_SCREEN_LINES: usize = 24;
 const MAX_QUESTION_LINES: usize = 10;
 
 /// What differs between two runs of a test, and what stands for it.
-const VARIABLES: [(&str, &str); 14] = [
+const VARIABLES: [(&str, &str); 15] = [
     (r" --profile=[^ `]+", ""),
     (r"/\S+/etcd/\d+\.log", "/var/log/pods/kube-system_etcd-cp-1_UID/etcd/2.log"),
+    (r"/\S+/data/proxy", "/var/lib/etcd/proxy"),
     (r"127\.0\.0\.1:\d+", "10.0.0.1:2379"),
     (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "2027-01-01T00:00:00Z"),
     (r"\b[0-9a-f]{8}-[0-9a-f-]{27}\b", "01a2ba55-d2ed-7109-91ff-683de1f1dbe0"),
