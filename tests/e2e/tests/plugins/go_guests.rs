@@ -266,8 +266,8 @@ fn code_and_project_file_must_agree() {
         "the code calls plugin.Promotion, but runner-plugin.toml does not name the role promotion"
     );
     assert_eq!(
-        refusal("\"runner.dev/plugin\"", "\"runner.dev/plugin\"\n\t_ \"runner.dev/plugin/probes\""),
-        "the code uses runner.dev/plugin/probes, but runner-plugin.toml does not name the capability probes"
+        refusal("plugin\"\n)", "plugin\"\n\t\"runner.dev/plugin/secrets\"\n)\n\nfunc init() { secrets.Reveal(\"token\") }"),
+        "the code uses runner.dev/plugin/secrets, but runner-plugin.toml does not name the capability secrets"
     );
     let broken = refusal("func main() {}", "func main() { nothing }");
     assert!(broken.starts_with("go failed ("), "{broken}");

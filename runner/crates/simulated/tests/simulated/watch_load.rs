@@ -139,9 +139,9 @@ fn a_quiet_cluster_gets_one_call_a_second() {
     let mut world = World::of(VERSIONS[3], 3, Faults::none());
     let settings = WatchSettings { wanted: wanted(3), remove_unstarted: None, replace_lost: None };
     virtually(watch_until_promotion(&mut world, settings, None, 10 * MINUTE));
-    // Besides, the watcher reads the history and the member list once a minute.
+    // Besides, the watcher reads the history and the member list at its start, and once a minute.
     let history_calls = 2 * world.simulation.count(Op::ReadHistory) as u64;
-    assert!(history_calls <= 20, "{history_calls}");
+    assert!(history_calls <= 22, "{history_calls}");
     // Every five minutes, it reads the cluster with five calls, and compares the voters with five more.
     assert!(world.simulation.calls() <= 600 + history_calls + 2 * 10, "{}", world.simulation.calls());
 }
