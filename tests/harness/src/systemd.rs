@@ -24,14 +24,16 @@ mod real;
 /// `$0` is in the folder `bin`; beside it are `units` (the unit folder), `loaded` (what `daemon-reload` has read) and
 /// `state`.
 const SYSTEMCTL: &str = r#"#!/bin/bash
-base=$(dirname "$(dirname "$(readlink -f "$0")")")
+base=$(readlink -f "$0"); base=${base%/*/*}
 units=$base/units; loaded=$base/loaded; state=$base/state
 echo "$*" >> "$base/calls"
 verb=$1; shift
 [ -e "$base/broken" ] && { echo "Failed to connect to bus: No such file or directory" >&2; exit 1; }
 unit=
 for word in "$@"; do case $word in -*) ;; *) unit=$word;; esac; done
-get() { cat "$state/$unit.$1" 2>/dev/null || echo "$2"; }
+# runner calls `show` many times a second, so it starts as few processes as it can.
+fetch() { read -r "$1" 2>/dev/null < "$state/$unit.$1" || printf -v "$1" %s "$2"; }
+get() { fetch "$@"; echo "${!1}"; }
 put() { local new=$state/.$BASHPID; echo "$2" > "$new"; mv "$new" "$state/$unit.$1"; }
 need() { [ -e "$loaded/$unit" ] || { echo "Failed to $verb $unit: Unit $unit not found." >&2; exit 5; }; }
 setting() { sed -n "s/^$1=//p" "$loaded/$unit"; }
@@ -48,7 +50,7 @@ reload() {
   for file in "$units"/*.service "$units"/*.mount; do load "${file##*/}"; done
 }
 is_unready() {
-  grep -qsx Type=notify "$loaded/$unit" && [ "$(get sub)" = running ] &&
+  fetch sub dead; [ "$sub" = running ] && grep -qsx Type=notify "$loaded/$unit" &&
     ! tail -c "+$(get offset 1)" "$state/$unit.log" | grep -q 'ready to serve client requests'
 }
 [ -z "$unit" ] || [ -e "$loaded/$unit" ] || load "$unit"
@@ -115,28 +117,36 @@ case $verb in
   reset-failed) [ -e "$loaded/$unit" ] || exit 1; rm -f "$state/$unit.restarts";;
   show)
     [ -n "$unit" ] || { echo "UnitPath=$units"; exit; }
-    job=$(get job); active=$(get active inactive); sub=$(get sub dead); read -r code status <<< "$(get exit "0 0")"
+    fetch job; fetch active inactive; fetch sub dead; fetch exit "0 0"; fetch restarts 0; fetch main 0
     is_unready && { job=1; active=activating; sub=start; }
-    echo "Job=$job"; echo "LoadState=$([ -e "$loaded/$unit" ] && echo loaded || echo not-found)"
-    echo "ActiveState=$active"; echo "SubState=$sub"; echo "NRestarts=$(get restarts 0)"
-    echo "MainPID=$(get main 0)"; echo "ExecMainCode=$code"; echo "ExecMainStatus=$status"
-    echo "UnitFileState=$([ -L "$state/$unit.enabled" ] && echo enabled || echo disabled)"
+    echo "Job=$job"; [ -e "$loaded/$unit" ] && echo LoadState=loaded || echo LoadState=not-found
+    echo "ActiveState=$active"; echo "SubState=$sub"; echo "NRestarts=$restarts"
+    echo "MainPID=$main"; echo "ExecMainCode=${exit% *}"; echo "ExecMainStatus=${exit#* }"
+    [ -L "$state/$unit.enabled" ] && echo UnitFileState=enabled || echo UnitFileState=disabled
     if [ -e "$loaded/$unit" ]; then
-      resolve() { setting "$1" | sed "s/%p/${unit%.service}/g; s/%H/$(uname -n)/g"; }
-      line=$(resolve ExecStart | tail -n 1 | sed 's/"//g')
-      echo "ExecStart={ path=${line%% *} ; argv[]=$line ; ignore_errors=no ; pid=0 }"
-      echo "Environment=$(resolve Environment | tr '\n' ' ')"; echo "Type=$(setting Type)"
-      resolve EnvironmentFile | sed 's/^-\(.*\)/\1 (ignore_errors=yes)/; /)$/!s/$/ (ignore_errors=no)/; s/^/EnvironmentFiles=/'
+      read -r host < /proc/sys/kernel/hostname; start=; environment=; type=; files=
+      while IFS= read -r line || [ -n "$line" ]; do
+        value=${line#*=}; value=${value//%p/${unit%.service}}; value=${value//%H/$host}
+        case $line in
+          ExecStart=*) start=${value//\"/};;
+          Environment=*) environment+="$value ";;
+          Type=*) type=$value;;
+          EnvironmentFile=-*) files+="EnvironmentFiles=${value#-} (ignore_errors=yes)"$'\n';;
+          EnvironmentFile=*) files+="EnvironmentFiles=$value (ignore_errors=no)"$'\n';;
+        esac
+      done < "$loaded/$unit"
+      echo "ExecStart={ path=${start%% *} ; argv[]=$start ; ignore_errors=no ; pid=0 }"
+      echo "Environment=$environment"; echo "Type=$type"; printf %s "$files"
       cat "$units/$unit" "$units/$unit.d"/*.conf 2>/dev/null | cmp -s - "$loaded/$unit" || echo NeedDaemonReload=yes
     fi
     echo "Id=$unit"
-    echo "FragmentPath=$([ -e "$loaded/$unit" ] && echo "$units/$unit")";;
+    [ -e "$loaded/$unit" ] && echo "FragmentPath=$units/$unit" || echo FragmentPath=;;
   *) echo "Unknown command verb $verb." >&2; exit 1;;
 esac
 "#;
 
 const JOURNALCTL: &str = r#"#!/bin/bash
-base=$(dirname "$(dirname "$(readlink -f "$0")")")
+base=$(readlink -f "$0"); base=${base%/*/*}
 unit=; own=1; lines=1000; since=0; is_last_start=
 while [ $# -gt 0 ]; do
   case $1 in
