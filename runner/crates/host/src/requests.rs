@@ -9,9 +9,7 @@ use super::credentials::Found;
 use super::limits::Meter;
 use super::record::Exchange;
 use super::redact::Redactor;
-use runner_config::capabilities::{
-    CapabilityProvider, HostError, HostRequest, HostResponse, HttpRequest, HttpResponse,
-};
+use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, HttpRequest, HttpResponse};
 use runner_config::grants::Grants;
 
 /// The questions that a plugin may ask the world.

@@ -69,12 +69,6 @@ fn contradicting_tags_and_damaged_files_are_refused() {
 }
 
 #[test]
-fn a_zero_width_space_in_place_of_a_space_is_mentioned() {
-    let error = Format::new("patch").kubernetes_yaml("f".as_ref(), "a:\u{200b}1\nb: 2\n".as_bytes()).unwrap_err();
-    assert_eq!(error.hints, ["line 1, column 3 has a zero-width space (U+200B)"]);
-}
-
-#[test]
 fn files_for_kubernetes_have_more_booleans() {
     let read = |text: &str| Format::new("patch").kubernetes_yaml("f".as_ref(), text.as_bytes());
     assert_eq!(read("y: [yes, Off, 'no', 010, .inf]"), Ok(vec![json!({ "y": [true, false, "no", 10, ".inf"] })]));

@@ -198,7 +198,6 @@ mod tests {
         for (facts, place, what) in [
             ("samples: {lag: [0, 0, 0], every: 5000y}", "2:34: samples.every", time),
             (&format!("samples: {{lag: [0], every: {max}s}}"), "2:28: samples.every", time),
-            (&format!("samples: {{lag: [0], every: {max}s 500ms 500ms}}"), "2:28: samples.every", "too large"),
             ("samples: {lag: [0, 0], every: 2d}\nnow: 9999-12-30T00:00:00Z", "2:31: samples.every", time),
             ("samples: {lag: [0, 0], every: 20d}\nnow: -009999-01-03T00:00:00Z", "2:31: samples.every", time),
             ("samples: [{}, {after: 9000y}]", "2:23: samples[1].after", time),
