@@ -61,6 +61,11 @@ impl Scratch {
         let path = TempDir::with_prefix_in("runner-test-", parent).expect("a temporary folder").keep();
         let path = path.canonicalize().expect("it was just made");
         let watchdog = watch(&path).expect("sh runs");
+        // `cargo xtask test --record` counts the members in these folders.
+        if let Some(list) = env::var_os("RUNNER_TEST_SCRATCHES") {
+            let mut list = fs::File::options().create(true).append(true).open(list).expect("the list can be opened");
+            list.write_all(format!("{}\n", path.display()).as_bytes()).expect("the list can be written");
+        }
         Self { path, watchdog }
     }
 

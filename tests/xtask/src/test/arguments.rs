@@ -24,6 +24,9 @@ pub(crate) struct Arguments {
     /// Run the full tier: also the slow tests, every version of etcd, and the simulator's whole sets.
     #[arg(long)]
     pub(super) full: bool,
+    /// Write each test's duration and its number of etcd processes to tests/costs.tsv, by which later runs are scheduled.
+    #[arg(long)]
+    pub(super) record: bool,
     /// Only the tests of this package.
     #[arg(short, long = "package", value_name = "NAME")]
     packages: Vec<String>,

@@ -2,8 +2,11 @@
 
 mod arguments;
 mod building;
+mod census;
+mod costs;
 mod pool;
 mod program;
+mod queue;
 mod quick;
 mod report;
 mod selection;
@@ -16,6 +19,7 @@ pub(crate) use self::{arguments::Arguments, selection::FULL_TIER_REASON};
 use self::{
     arguments::Tier,
     building::Building,
+    costs::Costs,
     pool::{Ended, Outcome},
     selection::Test,
 };
@@ -81,13 +85,22 @@ pub(crate) fn run(context: &Context, arguments: &Arguments) -> Result<()> {
     }
     let logs = context.logs().join("tests");
     scratch::remove(&logs)?;
+    let costs_file = context.source(costs::FILE);
+    let mut costs = Costs::read(&costs_file)?;
     let start = Instant::now();
-    let run_round = |tests, parts: &Parts| pool::run(context, arguments, tests, parts, &logs);
+    let run_round = |tests, parts: &Parts| pool::run(context, arguments, tests, &costs, parts, &logs);
     let ended = run_in_rounds(selection.tests, parts, run_round, |parts| {
         ensure!(tier != Tier::Quick, "a test of the quick tier may need only what the demo needs; hint: {}", quick::HINT);
         setup::obtain(context, parts)?.require_all()?;
         guests::build(context, parts)
     });
+    if arguments.record {
+        costs.update(&ended);
+        if is_whole_tier && tier == Tier::Full {
+            costs.keep_only(&ended);
+        }
+        costs.write(&costs_file)?;
+    }
     report::conclude(&ended, &selection.left_out, start.elapsed(), arguments)
 }
 

@@ -3,33 +3,35 @@
 use std::{
     fs,
     path::{Path, PathBuf},
-    process::Stdio,
+    process::{Command, Stdio},
     sync::{Mutex, PoisonError},
     thread,
     time::{Duration, Instant},
-    vec::IntoIter,
 };
 
-use super::{Arguments, quick::END_TO_END_PACKAGES, report, selection::Test};
+use super::{
+    Arguments, census,
+    costs::Costs,
+    queue::{MIN_MEMBERS, Queue},
+    quick::END_TO_END_PACKAGES,
+    report,
+    selection::Test,
+};
 use crate::{context::Context, parts::Parts, process};
 
-/// How many tests run at once for each core, unless `RUST_TEST_THREADS` gives their number. Most tests wait for
-/// etcd. With more, an etcd gets too little time to answer within runner's limits.
-const TESTS_PER_CORE: usize = 3;
+/// How many etcd processes run at once for each core, unless `RUST_TEST_THREADS` gives a number of tests. With more, an
+/// etcd gets too little time to answer within runner's limits.
+const MEMBERS_PER_CORE: usize = 10;
 
 /// The time after which a test counts as hung, and is killed.
 const TEST_TIMEOUT: Duration = Duration::from_mins(30);
 
+/// The same in the full tier, where a sweep of system calls shares the cores with other long tests.
+const FULL_TEST_TIMEOUT: Duration = Duration::from_mins(60);
+
 /// The packages whose tests only compute, in virtual time. They get half of the cores while tests with real servers run, and
 /// all cores afterwards.
 const SIMULATED_PACKAGES: [&str; 1] = ["runner-simulated"];
-
-/// The packages with long tests. They start first, so that none of them runs alone at the end.
-const SLOW_PACKAGES: [&str; 3] = ["runner-bench", "runner-chaos", "runner-e2e"];
-
-/// Each test of these modules keeps several clusters busy. They run after the other tests with real servers, one for each core:
-/// with more at once, they come close to [`TEST_TIMEOUT`].
-const BUSY_MODULES: [&str; 2] = ["existing::layouts::faults::", "installed::faults::"];
 
 /// What `require_part` in the harness prints before the name of a part.
 const NEED_PREFIX: &str = "this test needs the part <";
@@ -47,6 +49,8 @@ pub(super) struct Ended {
     pub(super) test: Test,
     pub(super) outcome: Outcome,
     pub(super) took: Duration,
+    /// The highest number of its etcd processes. They are counted only for `--record`.
+    pub(super) members: usize,
     pub(super) log: PathBuf,
 }
 
@@ -60,43 +64,40 @@ impl Ended {
 }
 
 /// Runs all tests, and prints each result as it comes.
-pub(super) fn run(context: &Context, arguments: &Arguments, tests: Vec<Test>, ready: &Parts, logs: &Path) -> Vec<Ended> {
-    let (simulated, mut real): (Vec<_>, Vec<_>) = tests.into_iter().partition(|test| test.belongs_to(&SIMULATED_PACKAGES));
-    let busy: Vec<_> = real.extract_if(.., |test| is_busy(test)).collect();
-    real.sort_by_key(|test| matches!(test, Test::Single { .. }) && !test.belongs_to(&SLOW_PACKAGES));
+pub(super) fn run(
+    context: &Context,
+    arguments: &Arguments,
+    tests: Vec<Test>,
+    costs: &Costs,
+    ready: &Parts,
+    logs: &Path,
+) -> Vec<Ended> {
     let cores = thread::available_parallelism().map_or(1, usize::from);
-    let given = std::env::var("RUST_TEST_THREADS").ok().and_then(|text| text.parse().ok());
-    let at_once = given.filter(|count| *count > 0).unwrap_or(cores * TESTS_PER_CORE);
+    let given: Option<usize> = std::env::var("RUST_TEST_THREADS").ok().and_then(|text| text.parse().ok());
+    let room = given.filter(|count| *count > 0).map_or(cores * MEMBERS_PER_CORE, |count| count * MIN_MEMBERS);
+    let (simulated, real) = tests.into_iter().partition(|test| test.belongs_to(&SIMULATED_PACKAGES));
+    let real = Queue::new(real, costs, room);
+    let simulated = Queue::new(simulated, costs, cores * MIN_MEMBERS);
 
-    let (real, simulated) = (Mutex::new(real.into_iter()), Mutex::new(simulated.into_iter()));
-    let busy = Mutex::new(busy.into_iter());
     let all_ended = Mutex::new(Vec::new());
-    let work = |queue: &Mutex<IntoIter<Test>>| {
-        let take_next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-        while let Some(test) = take_next() {
-            let ended = run_one(context, arguments, test, ready, logs);
-            report::print_result(&ended, arguments.has_option(&["--nocapture", "--no-capture"]));
-            all_ended.lock().unwrap_or_else(PoisonError::into_inner).push(ended);
-        }
+    let run_and_report = |test| {
+        let ended = run_one(context, arguments, test, ready, logs);
+        report::print_result(&ended, arguments.has_option(&["--nocapture", "--no-capture"]));
+        all_ended.lock().unwrap_or_else(PoisonError::into_inner).push(ended);
     };
-    let work_side_by_side = |queue: &Mutex<IntoIter<Test>>, workers: usize| {
+    let work_side_by_side = |queue: &Queue, workers: usize| {
         thread::scope(|scope| {
             for _ in 0..workers {
-                scope.spawn(|| work(queue));
+                scope.spawn(|| queue.work(run_and_report));
             }
         });
     };
     thread::scope(|scope| {
         scope.spawn(|| work_side_by_side(&simulated, cores / 2));
-        work_side_by_side(&real, at_once);
-        work_side_by_side(&busy, cores.min(at_once));
+        work_side_by_side(&real, room / MIN_MEMBERS);
         work_side_by_side(&simulated, cores - cores / 2);
     });
     all_ended.into_inner().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn is_busy(test: &Test) -> bool {
-    matches!(test, Test::Single { name, .. } if BUSY_MODULES.iter().any(|module| name.starts_with(module)))
 }
 
 fn run_one(context: &Context, arguments: &Arguments, test: Test, ready: &Parts, logs: &Path) -> Ended {
@@ -117,10 +118,18 @@ fn run_one(context: &Context, arguments: &Arguments, test: Test, ready: &Parts, 
     let words: Vec<_> = test.describe().split(' ').map(|word| word.trim_start_matches('-').replace("::", ".")).collect();
     let log = logs.join(format!("{}.log", words.join("-").trim_start_matches("p-")));
 
+    let timeout = if arguments.full { FULL_TEST_TIMEOUT } else { TEST_TIMEOUT };
+    let run = |command: &mut Command| process::quiet(command, Stdio::null(), &log, timeout);
     let start = Instant::now();
-    let status = process::quiet(&mut command, Stdio::null(), &log, TEST_TIMEOUT);
+    let (status, members) = if arguments.record {
+        let list = log.with_extension("folders");
+        census::count_during(&list, || run(command.env(census::LIST_VARIABLE, &list)))
+    } else {
+        (run(&mut command), 0)
+    };
+    let took = start.elapsed();
     let output = String::from_utf8_lossy(&fs::read(&log).unwrap_or_default()).into_owned();
-    Ended { outcome: judge(&test, status, &output, !arguments.filters.is_empty()), took: start.elapsed(), test, log }
+    Ended { outcome: judge(&test, status, &output, !arguments.filters.is_empty()), took, members, test, log }
 }
 
 fn judge(test: &Test, status: anyhow::Result<()>, output: &str, is_filtered: bool) -> Outcome {

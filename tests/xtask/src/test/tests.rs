@@ -1,5 +1,6 @@
 //! Runs this very program's fixtures, and shell scripts, as tests.
 
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use std::{cell::RefCell, collections::BTreeMap, fs, os::unix::fs::PermissionsExt as _, time::Duration};
 
 use clap::Parser;
@@ -42,7 +43,7 @@ fn run_scripts(name: &str, scripts: &[(&str, &str)], provide: impl Fn(&Parts) ->
         Test::Single { program: make_program(&folder, file), name: (*name).to_owned() }
     };
     let context = Context::load().unwrap();
-    let run_round = |tests, parts: &Parts| pool::run(&context, &parse(""), tests, parts, folder.path());
+    let run_round = |tests, parts: &Parts| pool::run(&context, &parse(""), tests, &Costs::default(), parts, folder.path());
     run_in_rounds(scripts.iter().map(make_test).collect(), Parts::with_tools([]), run_round, provide)
 }
 
@@ -104,6 +105,7 @@ fn the_summary_has_the_slowest_tests_first() {
         test: Test::Documentation,
         outcome: Outcome::Passed,
         took: Duration::from_secs(seconds),
+        members: 0,
         log: "log".into(),
     };
     let left_out = BTreeMap::from([(FULL_TIER_REASON.to_owned(), 7)]);
@@ -169,4 +171,59 @@ fn any_choice_narrows_the_tier() {
     }
     assert_eq!(parse("--test engine joins").list_build_flags(), ["--workspace", "--test=engine"]);
     assert_eq!(parse("-p runner --lib -- --exact").list_build_flags(), ["--package=runner", "--lib"]);
+}
+
+fn make_named(folder: &Scratch, name: &str) -> Test {
+    Test::Single { program: make_program(folder, "file".into()), name: name.to_owned() }
+}
+
+/// Returns what a later run reads after these tests, each with its seconds and members, have passed.
+fn record(folder: &Scratch, rows: &[(&str, u64, usize)]) -> Costs {
+    let pass = |&(name, seconds, members): &(&str, u64, usize)| Ended {
+        test: make_named(folder, name),
+        outcome: Outcome::Passed,
+        took: Duration::from_secs(seconds),
+        members,
+        log: "log".into(),
+    };
+    let mut costs = Costs::default();
+    costs.update(&rows.iter().map(pass).collect::<Vec<_>>());
+    let file = folder.path().join("costs.tsv");
+    costs.write(&file).unwrap();
+    Costs::read(&file).unwrap()
+}
+
+#[test]
+fn long_tests_start_first() {
+    let folder = make_folder("order");
+    let costs = record(&folder, &[("short", 10, 3), ("medium", 50, 3), ("long", 70, 3), ("longest", 200, 30)]);
+    let tests = ["new", "short", "long", "medium", "longest"].map(|name| make_named(&folder, name));
+    let started = RefCell::new(Vec::new());
+    queue::Queue::new(tests.into(), &costs, 20).work(|test| started.borrow_mut().push(test.describe()));
+    let expected = ["longest", "long", "new", "short", "medium"].map(|name| make_named(&folder, name).describe());
+    assert_eq!(started.into_inner(), expected);
+}
+
+#[test]
+fn no_more_members_run_than_there_is_room_for() {
+    let folder = make_folder("room");
+    let costs = record(&folder, &[("large", 10, 9), ("small", 10, 3)]);
+    let tests = ["large", "small"].repeat(20).into_iter().map(|name| make_named(&folder, name)).collect();
+    let queue = queue::Queue::new(tests, &costs, 14);
+    let (running, finished) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let peak = AtomicUsize::new(0);
+    let run = |test: Test| {
+        let members = costs.get(&test).members;
+        peak.fetch_max(running.fetch_add(members, SeqCst) + members, SeqCst);
+        std::thread::sleep(Duration::from_millis(5));
+        running.fetch_sub(members, SeqCst);
+        finished.fetch_add(1, SeqCst);
+    };
+    std::thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| queue.work(run));
+        }
+    });
+    assert!(peak.into_inner() <= 14);
+    assert_eq!(finished.into_inner(), 40);
 }
