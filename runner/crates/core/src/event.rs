@@ -174,8 +174,8 @@ pub enum EventKind {
         /// The time since [`EventKind::RunStarted`].
         #[serde(serialize_with = "millis", rename = "durationMs")]
         duration: Duration,
-        /// What else is known of the run.
-        #[serde(flatten)]
+        /// What else is known of the run. Only the command's own JSON has it, so notifiers do not get it.
+        #[serde(skip)]
         details: EndDetails,
     },
 }

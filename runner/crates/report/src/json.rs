@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use parking_lot::Mutex;
-use runner_core::event::{Event, EventSink};
+use runner_core::event::{EndDetails, Event, EventKind, EventSink};
 use serde::Serialize;
 
 /// Writes every event as one line of JSON, without omitting any, and flushes it.
@@ -16,11 +16,13 @@ pub struct Json {
 }
 
 #[derive(Serialize)]
-struct Line {
+struct Line<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster: Option<&'static str>,
     #[serde(flatten)]
-    event: Event,
+    event: &'a Event,
+    #[serde(flatten)]
+    details: Option<&'a EndDetails>,
 }
 
 impl Json {
@@ -48,7 +50,11 @@ impl Json {
 
 impl EventSink for Json {
     fn emit(&self, event: Event) {
-        let Ok(mut line) = serde_json::to_vec(&Line { cluster: self.cluster, event }) else { return };
+        let details = match &event.kind {
+            EventKind::RunFinished { details, .. } => Some(details),
+            _ => None,
+        };
+        let Ok(mut line) = serde_json::to_vec(&Line { cluster: self.cluster, event: &event, details }) else { return };
         line.push(b'\n');
         let mut out = self.out.lock();
         if let Some(stream) = out.as_mut() {

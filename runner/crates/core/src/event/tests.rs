@@ -102,8 +102,7 @@ fn the_sdk_reads_every_field_of_every_kind() {
         let mut sent = serde_json::to_value(Event::now(kind)).expect("an event is JSON");
         let details: Details = serde_json::from_value(sent.clone()).unwrap_or_else(|e| panic!("{e}: {sent}"));
         assert_ne!(details, Details::Other, "{sent}");
-        // Of a run's end, the SDK has no type for `EndDetails`.
-        sent.as_object_mut().expect("an object").retain(|field, _| !["at", "changed"].contains(&field.as_str()));
+        sent.as_object_mut().expect("an object").remove("at");
         assert_eq!(serde_json::to_value(details).expect("details are JSON"), sent);
     }
 }
