@@ -9,7 +9,9 @@
 pub fn one_line(text: &str, most: usize) -> String {
     let mut clean = String::with_capacity(text.len().min(most));
     let mut taken = 0;
-    for c in console::strip_ansi_codes(text).chars() {
+    // Line by line, so that an escape sequence without an end hides no later line.
+    let stripped: String = text.split('\n').map(console::strip_ansi_codes).collect::<Vec<_>>().join("\n");
+    for c in stripped.chars() {
         let kept = match c {
             '\n' | '\r' | '\t' | '\u{b}' | '\u{c}' | '\u{2028}' | '\u{2029}' => ' ',
             c if c.is_control() || invisible(c) => continue,
@@ -76,7 +78,7 @@ mod tests {
         assert_eq!(one_line("\u{1b}]0;title\u{7}x\u{1b}]8;;http://h\u{1b}\\y", 99), "xy");
         assert_eq!(one_line("\u{9b}2Kx\u{8}\u{0}\u{7f}", 99), "x");
         assert_eq!(one_line("ends in \u{1b}", 99), "ends in");
-        assert!(!one_line("ends in \u{1b}[12", 99).contains('\u{1b}'));
+        assert_eq!(one_line("ends in \u{1b}[12", 99), "ends in [12");
     }
 
     #[test]

@@ -191,7 +191,7 @@ mod tests {
             ("a\u{1b}]0;a new title\u{7}b", "ab"),
             ("a\u{1b}]52;c;c2VjcmV0\u{1b}\\b", "ab"),
             ("a\u{1b}]8;;https://example.org\u{1b}\\link\u{1b}]8;;\u{1b}\\b", "alinkb"),
-            ("a\u{1b}]0;no end\nnext line", "a"),
+            ("a\u{1b}]0;no end\nnext line", "a next line"),
             ("a\u{1b}P1;2|dcs\u{1b}\\b\u{1b}(Bc\u{1b}7d\u{1b}", "abcd"),
             ("a\u{9b}31mb\u{9d}0;title\u{9c}c", "ab0;titlec"),
             ("one\r\ntwo\tthree\u{8}\u{0}\u{7f}", "one  two three"),
