@@ -26,9 +26,6 @@ const MEMBERS_PER_CORE: usize = 10;
 /// The time after which a test counts as hung, and is killed.
 const TEST_TIMEOUT: Duration = Duration::from_mins(30);
 
-/// The same in the full tier, where a sweep of system calls shares the cores with other long tests.
-const FULL_TEST_TIMEOUT: Duration = Duration::from_mins(60);
-
 /// The packages whose tests only compute, in virtual time. They get half of the cores while tests with real servers run, and
 /// all cores afterwards.
 const SIMULATED_PACKAGES: [&str; 1] = ["runner-simulated"];
@@ -118,8 +115,7 @@ fn run_one(context: &Context, arguments: &Arguments, test: Test, ready: &Parts, 
     let words: Vec<_> = test.describe().split(' ').map(|word| word.trim_start_matches('-').replace("::", ".")).collect();
     let log = logs.join(format!("{}.log", words.join("-").trim_start_matches("p-")));
 
-    let timeout = if arguments.full { FULL_TEST_TIMEOUT } else { TEST_TIMEOUT };
-    let run = |command: &mut Command| process::quiet(command, Stdio::null(), &log, timeout);
+    let run = |command: &mut Command| process::quiet(command, Stdio::null(), &log, TEST_TIMEOUT);
     let start = Instant::now();
     let (status, members) = if arguments.record {
         let list = log.with_extension("folders");
