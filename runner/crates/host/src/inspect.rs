@@ -87,8 +87,7 @@ impl Description {
 /// let it check its settings.
 ///
 /// Blocks, for seconds if the component is large. Keeps the compiled code in `cache_dir`, if that can be used.
-/// May still be called from inside an async
-/// runtime.
+/// May still be called from inside an async runtime.
 ///
 /// # Errors
 ///

@@ -73,8 +73,8 @@ impl KubernetesSession {
         reporter
     }
 
-    /// Ends the Kubernetes side, however the run ended: writes what is left to write. Takes no more than a few seconds. `unfinished`: the run can be resumed, and Kubernetes shows
-    /// that.
+    /// Ends the Kubernetes side, however the run ended: writes what is left to write. Takes no more than a few seconds.
+    /// `unfinished`: the run can be resumed, and Kubernetes shows that.
     pub async fn close(&self, unfinished: bool) {
         let reporter = self.reporter.lock().take();
         if let Some(reporter) = reporter {

@@ -217,7 +217,7 @@ fn describe_time(rehearsal: &Rehearsal) -> Option<String> {
     Some(format!("that holds for {at:.0}, but {names} may read the clock; {command} asks about another time"))
 }
 
-/// Returns the warnings about policies that cannot be loaded or are not guarded. A rule's refusal is none.
+/// Returns the warnings about policies that cannot be loaded. A rule's refusal is none.
 pub(crate) fn list_warnings(rehearsal: Option<&Rehearsal>) -> Vec<Finding> {
     let warn = |code: &str, message: String, remedy: Option<String>| Finding {
         remedy,
