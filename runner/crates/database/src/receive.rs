@@ -39,7 +39,7 @@ impl<'a> Transfer<'a> {
         let mut received = std::mem::take(&mut self.first_piece);
         let mut spare = Vec::new();
         while !received.is_empty() {
-            (spare, received) = try_join(write(received), self.fill(spare)).await?;
+            (spare, received) = try_join(write(received), self.fill(spare, BATCH_BYTES)).await?;
             if !self.has_ended {
                 tell(self.check.length(), self.total_bytes);
             }
@@ -49,10 +49,10 @@ impl<'a> Transfer<'a> {
         Ok(length)
     }
 
-    /// Returns the buffer with the next bytes: at least [`BATCH_BYTES`], unless the stream ends.
-    async fn fill(&mut self, mut buffer: Vec<u8>) -> Result<Vec<u8>, Problem> {
+    /// Returns the buffer with the next bytes: at least `wanted`, unless the stream ends.
+    async fn fill(&mut self, mut buffer: Vec<u8>, wanted: usize) -> Result<Vec<u8>, Problem> {
         buffer.clear();
-        while buffer.len() < BATCH_BYTES && !self.has_ended {
+        while buffer.len() < wanted && !self.has_ended {
             let Some(piece) = self.stream.next().await.map_err(|error| unreached(&error))? else {
                 self.has_ended = true;
                 break;
