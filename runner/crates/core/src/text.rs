@@ -78,7 +78,7 @@ mod tests {
         assert_eq!(one_line("\u{1b}]0;title\u{7}x\u{1b}]8;;http://h\u{1b}\\y", 99), "xy");
         assert_eq!(one_line("\u{9b}2Kx\u{8}\u{0}\u{7f}", 99), "x");
         assert_eq!(one_line("ends in \u{1b}", 99), "ends in");
-        assert_eq!(one_line("ends in \u{1b}[12", 99), "ends in [12");
+        assert_eq!(one_line("ends in \u{1b}[12", 99), "ends in");
     }
 
     #[test]
