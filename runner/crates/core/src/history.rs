@@ -8,7 +8,6 @@
 
 use std::collections::BTreeMap;
 
-pub use self::binding::LIFTED_OUTCOME;
 pub use self::edit::Scope;
 pub use self::entry::{EntryKind, HistoryEntry};
 pub use self::members::{ListedMember, MemberRequest, MemberRole, Members};

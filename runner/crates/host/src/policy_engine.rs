@@ -31,7 +31,6 @@ use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, P
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventSink, Usage};
 use runner_core::metrics::{MetricQueries, MetricQuery, MetricsWindow};
-use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Answer, FaultKind, Finding, Mode, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
 use runner_core::summary::{PolicySummary, UnusablePlugin};
 
@@ -161,12 +160,6 @@ impl Plugins {
             habits: Arc::clone(&self.habits),
             history: Mutex::default(),
         }
-    }
-
-    /// Tells the notifiers how a run outside the pipeline has ended.
-    pub async fn notify_of_milestones(&self, milestones: &Milestones) -> Vec<Answer<()>> {
-        let subject = self.lock_subject().clone();
-        self.tell(notifier_role::describe_ends(milestones), News::of_end(&[], None), subject).await
     }
 
     fn lock_subject(&self) -> MutexGuard<'_, Subject> {

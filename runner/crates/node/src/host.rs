@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, Finding, Interrupt, JoinPlan, Journal, Operation, Outcome};
+use runner_core::run_log::RunLog;
 
 use crate::defaults::Defaults;
 use crate::setup::run_config::RunConfig;
@@ -37,10 +37,10 @@ pub trait Host: Signals + Sync {
     fn complete_problem(&self, problem: &Problem) -> Problem;
 
     /// Writes the record of a run that does not go through the pipeline, and sends its spans. Neither changes the exit status.
-    fn keep_record(&self, state: &MemberState, milestones: &Milestones, is_changed: bool);
+    fn keep_record(&self, state: &MemberState, log: &RunLog);
 
     /// Tells the notifiers of this node's policy how such a run has ended.
-    async fn notify(&self, milestones: &Milestones, trust: Trust, endpoints: Vec<String>);
+    async fn notify(&self, log: &RunLog, trust: Trust, endpoints: Vec<String>);
 
     /// Executes a run through the pipeline, and shows how it ended.
     async fn execute(&self, run: OpenRun<'_>) -> Result<Outcome, Failure>;

@@ -10,7 +10,7 @@ use runner_core::cluster::Member;
 use runner_core::diagnosis::{Origin, Separation, USUAL_BUMP};
 use runner_core::lockable_file::LockableFile;
 use runner_core::owned::ours;
-use runner_core::pipeline::{Failure, Identity, JoinPlan};
+use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
 use runner_core::runner;
 use runner_core::whole_file;
 use runner_core::{clock, user_file};
@@ -114,11 +114,11 @@ pub struct RecoveryJournal {
 
 impl Phase {
     /// Returns the outcome in a record, or `None` while the recovery is unfinished.
-    pub fn name_outcome(self) -> Option<&'static str> {
+    pub fn to_outcome(self) -> Option<Outcome> {
         match self {
             Self::Preparing | Self::Exchanging => None,
-            Self::Recovered => Some("recovered"),
-            Self::RolledBack => Some("rolled-back"),
+            Self::Recovered => Some(Outcome::Recovered),
+            Self::RolledBack => Some(Outcome::RolledBack),
         }
     }
 }

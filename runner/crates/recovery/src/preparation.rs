@@ -7,6 +7,7 @@ use runner_core::Problem;
 use runner_core::cluster::Member;
 use runner_core::diagnosis::{Fence, Origin, Presence, Separation};
 use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
+use runner_core::terms::Step;
 
 use crate::advice::suggest_own_database;
 use crate::decision::{Case, refuse_rival};
@@ -37,7 +38,7 @@ impl Preparation<'_> {
         let before = self.unless_interrupted(self.take_survey(false)).await??;
         Case { situation: &before, request }.check()?;
 
-        host.begin_step("stop", &format!("stopping {}", local.plan.name));
+        host.begin_step(Step::Stop, &format!("stopping {}", local.plan.name));
         let folder = journal.make_work_folder()?;
         self.unless_interrupted(local.node.suspend(&folder)).await?.map_err(Failure::launch)?;
         self.unless_interrupted(self.claim(&before)).await??;
@@ -45,7 +46,7 @@ impl Preparation<'_> {
         let prepared = self.stage(&before).await?;
         local.node.seal_staged().await.map_err(Failure::launch)?;
 
-        host.begin_step("check", "asking the other members again");
+        host.begin_step(Step::Check, "asking the other members again");
         let mut now = self.take_survey(true).await?;
         self.look_past_rivals(&mut now, &before).await;
         Case { situation: &now, request }.check()?;
@@ -125,17 +126,17 @@ impl Preparation<'_> {
         node.discard_staged(programs).await.map_err(Failure::launch)?;
         match path {
             Some(path) => {
-                host.begin_step("copy", &format!("restoring {}", path.display()));
+                host.begin_step(Step::Copy, &format!("restoring {}", path.display()));
                 restore().await?.map_err(Failure::launch)?;
             }
             // Not interrupted: the thread that copies would go on during the undo.
             None => {
-                host.begin_step("copy", "copying its data");
+                host.begin_step(Step::Copy, "copying its data");
                 node.stage_copy().await.map_err(Failure::launch)?;
             }
         }
 
-        host.begin_step("found", "starting etcd once on the copy, where no client can reach it");
+        host.begin_step(Step::Found, "starting etcd once on the copy, where no client can reach it");
         // A stopped member's database may lack its last entries. The forced etcd has all of its log but what it discards.
         let discarded = self.run_etcd(path.is_none()).await?;
         let committed = (path.is_none() && discarded == 0).then(|| node.find_last_write()).filter(|index| *index < u64::MAX);
@@ -145,7 +146,7 @@ impl Preparation<'_> {
             None => staged.1.position.revision,
         };
         if path.is_none() && programs.can_restore() {
-            host.begin_step("bump", &format!("raising the revision by {bump}"));
+            host.begin_step(Step::Bump, &format!("raising the revision by {bump}"));
             restore().await?.map_err(|problem| {
                 Failure::launch(problem)
                     .hint("with --bump-revision=0 the recovery does without this step, but revisions may go back")

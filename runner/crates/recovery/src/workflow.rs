@@ -7,6 +7,7 @@ use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{Fact, Presence};
 use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
 use runner_core::runner;
+use runner_core::terms::Step;
 use runner_core::text::quote_for_shell;
 use runner_launch::recovery::format_archive_time;
 
@@ -18,7 +19,7 @@ use crate::{Clues, LocalMember, Phase, Recovery, RecoveryJournal, Request, settl
 /// What a recovery needs of the command that runs it.
 pub trait Host: Sync {
     /// Tells the operator that the next step begins.
-    fn begin_step(&self, name: &'static str, text: &str);
+    fn begin_step(&self, step: Step, text: &str);
 
     /// Tells the operator of something that is left to do.
     fn warn(&self, text: &str);
@@ -148,7 +149,7 @@ async fn exchange(
     recovery: &mut Recovery,
     host: &dyn Host,
 ) -> Result<Identity, Failure> {
-    host.begin_step("exchange", "moving the old data aside, and the new data into its place");
+    host.begin_step(Step::Exchange, "moving the old data aside, and the new data into its place");
     if local.node.has_staged_database() {
         // After a kill, somebody may have started the member by hand.
         local.node.suspend(&journal.make_work_folder()?).await.map_err(Failure::launch)?;
@@ -179,12 +180,12 @@ async fn start(
     interrupt: &Interrupt,
     host: &dyn Host,
 ) -> Result<Option<Failure>, Failure> {
-    host.begin_step("start", &format!("starting {}", local.plan.name));
+    host.begin_step(Step::Start, &format!("starting {}", local.plan.name));
     local.node.release_peer_ports().await;
     let spec = local.make_spec(Some(identity));
     local.node.reinstate(&journal.work_folder(), Some(&spec)).await.map_err(Failure::launch)?;
 
-    host.begin_step("verify", "waiting until it serves, and writing an entry");
+    host.begin_step(Step::Verify, "waiting until it serves, and writing an entry");
     local.node.wait_until_serving(local.endpoint(), timeout, interrupt).await.map_err(|failure| match failure.outcome {
         Outcome::TimedOut | Outcome::Interrupted => failure,
         _ => failure.hint(format!(

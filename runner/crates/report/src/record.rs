@@ -15,9 +15,8 @@ use super::text::shape;
 use runner_core::cluster::MemberId;
 use runner_core::cluster::oracle::Forecast;
 use runner_core::event::{Event, EventKind, EventSink, Progress, Usage};
-use runner_core::milestone::{Milestone, Milestones};
 use runner_core::summary::Author;
-use runner_core::terms::{self, Severity, VerdictKind};
+use runner_core::terms::{self, Outcome, RunKind, Severity, VerdictKind};
 
 pub(crate) mod summary;
 
@@ -42,13 +41,13 @@ struct Record {
     /// The version of this document's layout.
     record_version: u32,
     run: String,
-    operation: Option<&'static str>,
+    operation: Option<RunKind>,
     member: String,
     member_id: Option<MemberId>,
     started: Option<Timestamp>,
     finished: Option<Timestamp>,
     duration_ms: Option<u64>,
-    outcome: Option<&'static str>,
+    outcome: Option<Outcome>,
     exit_status: Option<u8>,
     changed: bool,
     message: Option<String>,
@@ -69,7 +68,7 @@ struct Record {
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Step {
-    name: &'static str,
+    name: terms::Step,
     started: Timestamp,
     /// `running`, `done` or `failed`.
     state: &'static str,
@@ -188,12 +187,12 @@ impl RunRecord {
         whole_file::write_private(path, format!("{}\n", self.to_json()).as_bytes())
     }
 
-    /// Returns the record of a command that emits only milestones.
-    pub fn of_milestones(milestones: &Milestones, changed: bool) -> Self {
-        let mut record = Record { changed, ..Record::default() };
+    /// Returns the record of a command that has not gone through the pipeline.
+    pub fn of_events(events: &[Event]) -> Self {
+        let mut record = Record::default();
         record.summary.author = Some(Author::current());
-        for (at, milestone) in milestones.list.clone() {
-            record.take_milestone(at, milestone);
+        for event in events {
+            record.take(event.clone());
         }
         Self { record: Mutex::new(record) }
     }
@@ -216,17 +215,40 @@ impl Record {
         if matches!(event.kind, EventKind::Undoing { .. } | EventKind::StepStarted { .. } | EventKind::RunFinished { .. }) {
             self.undo.iter_mut().filter(|u| u.state == "running").for_each(|u| u.state = "nothing");
         }
-        if let EventKind::RunFinished { details, .. } = &event.kind {
-            self.changed = details.changed;
-            if let Some(summary) = details.summary.as_deref() {
-                let passed = self.plugins.iter().filter(|(_, plugin)| plugin.has_passed()).map(|(name, _)| name.clone());
-                self.summary = Summary { passed_plugins: passed.collect(), ..summary.into() };
-            }
-        }
-        if let Some(milestone) = Milestone::of(&event.kind) {
-            return self.take_milestone(at, milestone);
-        }
         match event.kind {
+            EventKind::RunStarted { run, operation, member } => {
+                self.record_version = RECORD_VERSION;
+                (self.run, self.operation, self.member) = (run, Some(operation), member);
+                self.started = Some(at);
+            }
+            EventKind::StepStarted { step } => self.steps.push(Step {
+                name: step,
+                started: at,
+                state: "running",
+                duration_ms: None,
+                summary: None,
+                error: None,
+            }),
+            EventKind::StepFinished { step, duration, summary } => {
+                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step) {
+                    (step.state, step.duration_ms, step.summary) = ("done", Some(millis(duration)), Some(summary));
+                }
+            }
+            EventKind::StepFailed { step, error } => {
+                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step) {
+                    (step.state, step.duration_ms, step.error) = ("failed", Some(between(step.started, at)), Some(error));
+                }
+            }
+            EventKind::RunFinished { outcome, exit_status, message, hints, duration, details } => {
+                (self.finished, self.duration_ms) = (Some(at), Some(millis(duration)));
+                (self.outcome, self.exit_status) = (Some(outcome), Some(exit_status));
+                (self.message, self.hints) = (Some(message), hints);
+                self.changed = details.changed;
+                if let Some(summary) = details.summary.as_deref() {
+                    let passed = self.plugins.iter().filter(|(_, plugin)| plugin.has_passed()).map(|(name, _)| name.clone());
+                    self.summary = Summary { passed_plugins: passed.collect(), ..summary.into() };
+                }
+            }
             EventKind::PluginLoaded { plugin, roles, digest, notes } => {
                 let plugin = self.plugins.entry(plugin).or_default();
                 (plugin.roles, plugin.digest, plugin.notes) = (roles, Some(digest), notes);
@@ -270,54 +292,6 @@ impl Record {
                 }
             }
             _ => {}
-        }
-    }
-
-    fn take_milestone(&mut self, at: Timestamp, milestone: Milestone) {
-        match milestone {
-            Milestone::RunStarted { run, operation, member } => {
-                *self = Self {
-                    record_version: RECORD_VERSION,
-                    run,
-                    operation: Some(operation),
-                    member,
-                    started: Some(at),
-                    ..std::mem::take(self)
-                };
-            }
-            Milestone::StepStarted { step } => self.steps.push(Step {
-                name: step,
-                started: at,
-                state: "running",
-                duration_ms: None,
-                summary: None,
-                error: None,
-            }),
-            Milestone::StepFinished { step, duration, summary } => {
-                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step) {
-                    (step.state, step.duration_ms, step.summary) = ("done", Some(millis(duration)), Some(summary));
-                }
-            }
-            Milestone::StepFailed { step, error } => {
-                if let Some(step) = self.steps.iter_mut().rfind(|s| s.name == step) {
-                    (step.state, step.duration_ms, step.error) = ("failed", Some(between(step.started, at)), Some(error));
-                }
-            }
-            Milestone::Warning { message } => self.findings.push(Finding {
-                source: "runner".to_owned(),
-                severity: Severity::Warning,
-                code: self.operation.unwrap_or_default().to_owned(),
-                message,
-                remedy: None,
-                member: None,
-                waived: None,
-                monitored: false,
-            }),
-            Milestone::RunFinished { outcome, exit_status, message, hints, duration } => {
-                (self.finished, self.duration_ms) = (Some(at), Some(millis(duration)));
-                (self.outcome, self.exit_status) = (Some(outcome), Some(exit_status));
-                (self.message, self.hints) = (Some(message), hints);
-            }
         }
     }
 

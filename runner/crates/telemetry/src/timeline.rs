@@ -5,7 +5,6 @@ use std::time::{Duration, SystemTime};
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use runner_core::event::{Event, EventKind, EventSink, Usage};
-use runner_core::milestone::{Milestone, Milestones};
 use runner_core::terms::VerdictKind;
 
 /// Receives the parts of one run. Steps do not overlap, and every step that begins also ends.
@@ -62,17 +61,6 @@ impl<O> Timeline<O> {
     }
 }
 
-impl<O: Observer> Timeline<O> {
-    /// Reads a run that is over.
-    pub(crate) fn replay(self, milestones: &Milestones) {
-        let mut state = self.0.into_inner();
-        for (at, milestone) in milestones.list.clone() {
-            state.advance_to(at);
-            state.take_milestone(milestone);
-        }
-    }
-}
-
 impl<O: Observer> EventSink for Timeline<O> {
     fn emit(&self, event: Event) {
         self.0.lock().take(event);
@@ -86,31 +74,22 @@ impl<O: Observer> State<O> {
 
     fn take(&mut self, event: Event) {
         self.advance_to(event.at);
-        if let Some(milestone) = Milestone::of(&event.kind) {
-            return self.take_milestone(milestone);
-        }
         match event.kind {
+            EventKind::RunStarted { run, operation, member } => {
+                self.observer.begin_run(run, operation.name(), member, self.latest);
+            }
+            EventKind::StepStarted { step } => self.begin_step(step.to_string(), false),
             EventKind::Undoing { step } => self.begin_step(format!("undo-{step}"), true),
-            EventKind::Undone { .. } => self.end_step(false),
-            EventKind::UndoFailed { .. } => self.end_step(true),
+            EventKind::StepFinished { .. } | EventKind::Undone { .. } => self.end_step(false),
+            EventKind::StepFailed { .. } | EventKind::UndoFailed { .. } => self.end_step(true),
             EventKind::PluginVerdict { plugin, verdict, would, usage, .. } => {
                 self.observer.end_call(&PluginCall { plugin, verdict, would, at: self.latest, usage });
             }
-            _ => {}
-        }
-    }
-
-    fn take_milestone(&mut self, milestone: Milestone) {
-        match milestone {
-            Milestone::RunStarted { run, operation, member } => self.observer.begin_run(run, operation, member, self.latest),
-            Milestone::StepStarted { step } => self.begin_step(step.to_owned(), false),
-            Milestone::StepFinished { .. } => self.end_step(false),
-            Milestone::StepFailed { .. } => self.end_step(true),
-            Milestone::Warning { .. } => {}
-            Milestone::RunFinished { outcome, exit_status, .. } => {
+            EventKind::RunFinished { outcome, exit_status, .. } => {
                 self.end_unreported_step();
-                self.observer.end_run(outcome, exit_status, self.latest);
+                self.observer.end_run(outcome.name(), exit_status, self.latest);
             }
+            _ => {}
         }
     }
 

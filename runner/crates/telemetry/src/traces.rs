@@ -12,7 +12,6 @@ use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::trace::{SdkTracer, SdkTracerProvider};
 use runner_core::event::EventSink;
 use runner_core::human;
-use runner_core::milestone::Milestones;
 
 use crate::exporter::{Exporter, Settings, Warn};
 use crate::timeline::{EndedStep, Observer, PluginCall, Timeline};
@@ -73,17 +72,8 @@ impl Traces {
 
     /// Returns a reader for the events of one run. `cluster` is the cluster's name in a watcher's list.
     pub fn create_sink(&self, cluster: Option<&'static str>) -> Arc<dyn EventSink> {
-        Arc::new(Timeline::new(self.create_spans(cluster)))
-    }
-
-    /// Sends the spans of a run that is over.
-    pub fn add_run(&self, milestones: &Milestones) {
-        Timeline::new(self.create_spans(None)).replay(milestones);
-    }
-
-    fn create_spans(&self, cluster: Option<&'static str>) -> RunSpans {
         let (tracer, caller) = (self.tracer.clone(), self.caller.clone());
-        RunSpans { tracer, caller, cluster, run: None, step: None, calls: HashMap::new() }
+        Arc::new(Timeline::new(RunSpans { tracer, caller, cluster, run: None, step: None, calls: HashMap::new() }))
     }
 
     /// Sends the last spans. Blocks for half a second at most.

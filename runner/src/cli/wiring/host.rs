@@ -5,8 +5,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::Cluster as _;
-use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, Finding, Interrupt, Outcome};
+use runner_core::run_log::RunLog;
 use runner_node::defaults::Defaults;
 use runner_node::host::{Host, OpenRun, Signals};
 use runner_node::setup::trust::Trust;
@@ -59,18 +59,21 @@ impl Host for Context {
         self.commands.complete_problem(problem)
     }
 
-    fn keep_record(&self, state: &MemberState, milestones: &Milestones, is_changed: bool) {
+    fn keep_record(&self, state: &MemberState, log: &RunLog) {
         if let Some(traces) = self.telemetry.start_traces(&self.defaults.distribution, self.printer) {
-            traces.add_run(milestones);
+            let spans = traces.create_sink(None);
+            for event in &log.events {
+                spans.emit(event.clone());
+            }
         }
-        let path = state.record_file(&milestones.run);
-        let document = RunRecord::of_milestones(milestones, is_changed);
+        let path = state.record_file(&log.run);
+        let document = RunRecord::of_events(&log.events);
         if let Err(error) = document.write(&path) {
             self.warn(&format!("the run's record could not be written to {}: {error}", path.display()));
         }
     }
 
-    async fn notify(&self, milestones: &Milestones, trust: Trust, endpoints: Vec<String>) {
+    async fn notify(&self, log: &RunLog, trust: Trust, endpoints: Vec<String>) {
         // A recovery that has failed leaves no member to ask, and has said so.
         let read_keys = async { trust.client_if_known().ok()?.read_policy_keys(endpoints.first()?).await.ok() };
         let answer = timeout(POLICY_READ_TIMEOUT, read_keys).await;
@@ -79,7 +82,7 @@ impl Host for Context {
         }
         let keys = answer.ok().flatten().unwrap_or_default();
         let own = OwnPolicy::read(&StoreArgs::of_variable(), &self.defaults);
-        own.notify(&keys.list_stored(), milestones, None, trust, endpoints, self).await;
+        own.notify(&keys.list_stored(), log, None, trust, endpoints, self).await;
     }
 
     async fn execute(&self, run: OpenRun<'_>) -> Result<Outcome, Failure> {

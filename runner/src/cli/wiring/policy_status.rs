@@ -6,10 +6,10 @@ use std::time::Duration;
 use jiff::Timestamp;
 use runner_core::change::InitiatorKind;
 use runner_core::cluster::View;
-use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, Finding};
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_core::requirement::{PolicyId, Requirement};
+use runner_core::run_log::RunLog;
 use runner_core::runner;
 use runner_core::text::one_line;
 use runner_launch::UnmanagedLauncher;
@@ -102,7 +102,7 @@ impl OwnPolicy {
     pub(crate) async fn notify(
         self,
         stored: &[StoredEntry],
-        milestones: &Milestones,
+        log: &RunLog,
         changed: Option<Vec<PolicyId>>,
         trust: Trust,
         endpoints: Vec<String>,
@@ -116,7 +116,7 @@ impl OwnPolicy {
             }
             let mut config = run_config(&context.defaults, trust, launcher, set.sources.own, None);
             config.plugins.extend(set.of_cluster.plugins);
-            Box::pin(config.notify(milestones, changed, endpoints, &context.defaults.distribution)).await
+            Box::pin(config.notify(log, changed, endpoints, &context.defaults.distribution)).await
         };
         let warnings = notify.await.unwrap_or_else(|failure| vec![format!("no notifier was called: {}", failure.message)]);
         warnings.iter().for_each(|warning| context.print_warning(warning));

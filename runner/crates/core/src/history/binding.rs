@@ -4,9 +4,7 @@
 
 use super::{ClusterHistory, EntryKind, HistoryEntry};
 use crate::summary::StandingPolicy;
-
-/// The outcome of the entry after which the cluster demands no policy of its nodes.
-pub const LIFTED_OUTCOME: &str = "lifted";
+use crate::terms::Outcome;
 
 impl ClusterHistory {
     /// Returns the standing policy that binds the nodes, with the entry of its change.
@@ -22,8 +20,9 @@ impl ClusterHistory {
     }
 
     fn find_deciding_entry(&self) -> Option<&HistoryEntry> {
-        let is_lift =
-            |entry: &HistoryEntry| entry.operation == EntryKind::Policy && entry.outcome.as_deref() == Some(LIFTED_OUTCOME);
+        let is_lift = |entry: &HistoryEntry| {
+            entry.operation == EntryKind::Policy && entry.outcome.as_deref() == Some(Outcome::Lifted.name())
+        };
         self.entries.values().rfind(|entry| entry.standing_policy.is_some() || is_lift(entry))
     }
 }
@@ -48,7 +47,7 @@ mod tests {
             let mut history = ClusterHistory::default();
             for word in entries.split_whitespace() {
                 let (kind, outcome) =
-                    if word == "lift" { (EntryKind::Policy, LIFTED_OUTCOME) } else { (EntryKind::Join, "joined") };
+                    if word == "lift" { (EntryKind::Policy, "lifted") } else { (EntryKind::Join, "joined") };
                 let mut entry = HistoryEntry::of_command(kind, outcome, &MemberList::default());
                 if word == "strict" || word == "harmless" {
                     entry.standing_policy = Some(StandingPolicy { file: "p".to_owned(), can_refuse: word == "strict" });

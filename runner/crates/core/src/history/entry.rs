@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{LIFTED_OUTCOME, MAX_ENTRY_BYTES, MemberRequest, MemberRole, Members};
+use super::{MAX_ENTRY_BYTES, MemberRequest, MemberRole, Members};
 use crate::change::{ChangeKind, InitiatorKind, Labels};
 use crate::cluster::MemberList;
 use crate::requirement::PolicyId;
 use crate::summary::{Author, RunSummary, StandingPolicy};
-use crate::terms::words;
+use crate::terms::{Outcome, words};
 use crate::{clock, stored_key};
 
 /// The characters of a text, and the elements of a list, to which an entry that is too large is cut at first.
@@ -175,7 +175,10 @@ impl HistoryEntry {
             clauses.extend(self.policies.iter().map(|policy| format!("added {policy}")));
             clauses.extend(self.ended_policies.iter().map(|policy| format!("ended {policy}")));
         }
-        if clauses.is_empty() && self.operation == EntryKind::Policy && self.outcome.as_deref() == Some(LIFTED_OUTCOME) {
+        if clauses.is_empty()
+            && self.operation == EntryKind::Policy
+            && self.outcome.as_deref() == Some(Outcome::Lifted.name())
+        {
             return "the nodes need no policy file any more".to_owned();
         }
         clauses.extend(self.is_undone.then(|| format!("undid the join of {member}")));

@@ -2,12 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{ClusterHistory, EntryKind, HistoryEntry, LIFTED_OUTCOME};
+use super::{ClusterHistory, EntryKind, HistoryEntry};
 use crate::cluster::MemberList;
 use crate::requirement::PolicyId;
-
-/// The outcomes of the entries about the requirement, which has no part in the stored policies.
-const REQUIREMENT_OUTCOMES: [&str; 2] = ["required", LIFTED_OUTCOME];
+use crate::terms::{Outcome, Word as _};
 
 impl ClusterHistory {
     /// Returns the entry that the history lacks about these stored policies. The history must be whole, and not newer than they are.
@@ -17,7 +15,8 @@ impl ClusterHistory {
             return None;
         }
         let is_about_stored = |entry: &&HistoryEntry| {
-            let is_about_requirement = entry.outcome.as_deref().is_some_and(|it| REQUIREMENT_OUTCOMES.contains(&it));
+            let outcome = entry.outcome.as_deref().and_then(Outcome::from_name);
+            let is_about_requirement = matches!(outcome, Some(Outcome::Required | Outcome::Lifted));
             entry.operation == EntryKind::Policy && !is_about_requirement
         };
         // `None` stands for a policy that is known to be gone.

@@ -17,6 +17,12 @@ words! {
         Rollback = "rollback",
         /// Checks whether a join would be accepted, and changes nothing.
         Check = "check",
+        /// Bootstraps a cluster.
+        Init = "init",
+        /// Makes a new cluster from one member's data, after the quorum was lost.
+        Recover = "recover",
+        /// Changes the policies that the cluster stores or requires.
+        Policy = "policy",
     }
 
     /// A step of a run.
@@ -27,7 +33,7 @@ words! {
         Check = "check",
         /// Backs up the cluster's database, if the policy asks for that.
         Backup = "backup",
-        /// Copied another member's database to this node. Only stored records of runner 0.3.0 and earlier have this step.
+        /// Copies the data from which a recovery starts. Joins of runner 0.3.0 and earlier could have this step, too.
         Copy = "copy",
         /// Takes the join lock.
         Lock = "lock",
@@ -49,6 +55,20 @@ words! {
         Announce = "announce",
         /// Undoes what the run has done.
         Undo = "undo",
+        /// Writes the journal of a cluster's first member.
+        Remember = "remember",
+        /// Makes sure that a start without data bootstraps no second cluster.
+        ForbidBootstrap = "forbid-bootstrap",
+        /// Stops the member that is to be recovered.
+        Stop = "stop",
+        /// Bootstraps the recovered cluster on the copy.
+        Found = "found",
+        /// Raises the copy's revision.
+        Bump = "bump",
+        /// Moves the old data aside, and the copy into its place.
+        Exchange = "exchange",
+        /// Starts the recovered member.
+        Start = "start",
     }
 
     /// How a run ended. Each failure has an exit status of its own, so that scripts need not read text.
@@ -83,6 +103,16 @@ words! {
         Overtaken = "overtaken",
         /// The run was interrupted. The message says whether it was undone or can be resumed.
         Interrupted = "interrupted",
+        /// The member is the only voter of the recovered cluster.
+        Recovered = "recovered",
+        /// The cluster stores the policy.
+        Stored = "stored",
+        /// The cluster no longer stores the policy.
+        Deleted = "deleted",
+        /// The cluster requires the policy of every node.
+        Required = "required",
+        /// The cluster no longer requires a policy.
+        Lifted = "lifted",
     }
 }
 
@@ -91,6 +121,7 @@ impl Outcome {
     pub fn exit_status(self) -> u8 {
         match self {
             Self::Joined | Self::StandingBy | Self::Removed | Self::Accepted | Self::RolledBackOnRequest => 0,
+            Self::Recovered | Self::Stored | Self::Deleted | Self::Required | Self::Lifted => 0,
             Self::BadInput => 2,
             Self::CheckRefused => 10,
             Self::PluginRefused => 11,

@@ -11,7 +11,6 @@ use crate::record::ToldEvent;
 use crate::state::millis;
 use runner_core::change::{ChangeContext, Notice};
 use runner_core::event::Event;
-use runner_core::milestone::Milestones;
 
 /// Returns the events as guests see them: the whole event as JSON, with its kind and time beside it.
 pub(crate) fn events(events: &[Event]) -> Arc<[ToldEvent]> {
@@ -23,12 +22,6 @@ pub(crate) fn events(events: &[Event]) -> Arc<[ToldEvent]> {
 pub(crate) fn append_notice(before: &[Event], notice: &Notice) -> Arc<[ToldEvent]> {
     let notice = make_event(runner_core::clock::now(), json!(notice));
     events(before).iter().cloned().chain([notice]).collect()
-}
-
-/// Returns the start and the end of a run, which is all that notifiers learn about a command outside the pipeline.
-pub(crate) fn describe_ends(milestones: &Milestones) -> Arc<[ToldEvent]> {
-    let ends = milestones.list.first().into_iter().chain(milestones.list.last());
-    ends.map(|(at, milestone)| make_event(*at, json!(milestone))).collect()
 }
 
 /// Adds the author and the policies to the start of the run, so that a notifier of any contract can pass them on.

@@ -23,7 +23,7 @@ pub(super) fn of(event: &Event, node: &str) -> Option<NodeEvent> {
             let (reason, what) = match operation {
                 RunKind::Join => ("EtcdJoinStarted", "joins the cluster"),
                 RunKind::Promote => ("EtcdPromotionStarted", "is to become a voter"),
-                RunKind::Remove => return None,
+                RunKind::Remove | RunKind::Init | RunKind::Recover | RunKind::Policy => return None,
                 RunKind::Resume => ("EtcdJoinResumed", "resumes joining the cluster"),
                 RunKind::Rollback | RunKind::Check => ("EtcdRollbackStarted", "rolls back its join"),
             };

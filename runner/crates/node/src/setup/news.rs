@@ -2,9 +2,9 @@
 
 use runner_core::call_facts::describe_call;
 use runner_core::change::Occasion;
-use runner_core::milestone::Milestones;
 use runner_core::pipeline::{Failure, PolicyEngine as _, Timeouts};
 use runner_core::requirement::PolicyId;
+use runner_core::run_log::RunLog;
 use runner_host::Role;
 use tokio::time::timeout;
 
@@ -16,7 +16,7 @@ impl RunConfig {
     /// Returns a sentence for each failure.
     pub async fn notify(
         mut self,
-        milestones: &Milestones,
+        log: &RunLog,
         changed: Option<Vec<PolicyId>>,
         endpoints: Vec<String>,
         program: &Distribution,
@@ -35,7 +35,7 @@ impl RunConfig {
         // The time to compile a notifier does not count, as in a run.
         notifiers.is_partly_ready().await;
         describe_call(&notifiers, &*place.cluster, &place.endpoints, changed).await;
-        let Ok(answers) = timeout(Timeouts::default().announce, notifiers.notify_of_milestones(milestones)).await else {
+        let Ok(answers) = timeout(Timeouts::default().announce, notifiers.notify(&log.list_ends())).await else {
             return Ok(vec!["a notifier has not answered in time".to_owned()]);
         };
         let failures =

@@ -8,14 +8,15 @@ use runner_core::close::record_founding;
 use runner_core::cluster::remedy::{Only, Remedy};
 use runner_core::cluster::{Cluster as _, MemberId, MemberList, Version};
 use runner_core::human;
-use runner_core::milestone::Milestones;
 use runner_core::pipeline::adoption::incomplete;
 use runner_core::pipeline::{
     DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Running, Severity,
     Started,
 };
+use runner_core::run_log::RunLog;
 use runner_core::runner;
 use runner_core::serving::{AtRefusal, wait_until_serving};
+use runner_core::terms::{RunKind, Step};
 use runner_core::text::{get_authority, quote_for_shell};
 use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
 use runner_tls::pki::Pki;
@@ -181,11 +182,11 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         initial_cluster: planned.peer_urls.iter().map(|url| (planned.name.clone(), url.clone())).collect(),
         existing: false,
     };
-    let mut milestones = Milestones::start(plan.run.clone(), "init", planned.name.clone());
+    let mut log = RunLog::start(plan.run.clone(), RunKind::Init, planned.name.clone());
     let found = async {
         let interrupt = host.listen();
         let began = tokio::time::Instant::now();
-        milestones.start_step("start-member", &format!("starting {}", planned.name));
+        log.start_step(Step::StartMember, &format!("starting {}", planned.name));
         let started = match &mut earlier {
             // Like `runner start`: the cluster may have other members meanwhile, and one of them may have replaced this
             // one.
@@ -211,7 +212,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
                 undo(launcher, &before, failure).await
             });
         }
-        milestones.start_step("remember", "writing the member's journal");
+        log.start_step(Step::Remember, "writing the member's journal");
         let list = cluster.member_list(&client).await;
         let known = match list {
             Ok(list) => match launcher.data_dir().await {
@@ -228,7 +229,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
 
         // After the journal, so that any later command finishes this if `init` is killed here.
         if let Some(installation) = &installation {
-            milestones.start_step("forbid-bootstrap", "making sure that a start without data bootstraps no second cluster");
+            log.start_step(Step::ForbidBootstrap, "making sure that a start without data bootstraps no second cluster");
             let forbidden = installation.disable_bootstrap(&cluster, &planned.client_urls, PodRestart::IfSafe);
             let unfinished =
                 |failure: Failure| failure.hint("the cluster is bootstrapped: run the same command again to finish");
@@ -249,18 +250,13 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     let ended: Result<bool, Failure> = found.await;
     // With data, this was only a start.
     if !has_data && state.create().is_ok() {
-        match &ended {
-            Ok(_) => milestones.finish(
-                Outcome::Joined.name(),
-                0,
-                Problem::new(format!("{} has bootstrapped a cluster", planned.name)),
-            ),
-            Err(failure) => {
-                milestones.finish(failure.outcome.name(), failure.outcome.exit_status(), host.complete_problem(failure))
-            }
-        }
+        let (outcome, problem) = match &ended {
+            Ok(_) => (Outcome::Joined, Problem::new(format!("{} has bootstrapped a cluster", planned.name))),
+            Err(failure) => (failure.outcome, host.complete_problem(failure)),
+        };
         let is_changed = ended.is_ok() || launcher.data_dir().await.is_ok_and(|now| now != before);
-        host.keep_record(&state, &milestones, is_changed);
+        log.finish(outcome, outcome.exit_status(), problem, is_changed);
+        host.keep_record(&state, &log);
     }
     ended
 }

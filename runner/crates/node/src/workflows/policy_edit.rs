@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use runner_core::cluster::{Cluster as _, ClusterError, MemberList, Reason, View};
-use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, HistoryWrite, LIFTED_OUTCOME};
-use runner_core::milestone::Milestones;
+use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, HistoryWrite};
 use runner_core::pipeline::{Failure, Outcome, observe_led};
 use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
 use runner_core::requirement::{PolicyId, Requirement};
+use runner_core::run_log::RunLog;
+use runner_core::terms::RunKind;
 use runner_core::{Problem, runner};
 use runner_etcd::EtcdCluster;
 
@@ -28,8 +29,7 @@ pub struct PolicyEditor {
 
 /// Which policies have come and gone.
 struct PolicyChange {
-    /// The word that the history has for it.
-    outcome: &'static str,
+    outcome: Outcome,
     added: Vec<PolicyId>,
     ended: Vec<PolicyId>,
 }
@@ -39,9 +39,9 @@ impl PolicyChange {
         let [stored, required] =
             [PolicyKeys::list_stored_ids, PolicyKeys::list_required_ids].map(|list| (list(before), list(after)));
         let (outcome, (old, new)) = match stored.0 != stored.1 {
-            true => (if stored.1.len() < stored.0.len() { "deleted" } else { "stored" }, stored),
+            true => (if stored.1.len() < stored.0.len() { Outcome::Deleted } else { Outcome::Stored }, stored),
             false if required.0 == required.1 => return None,
-            false => (if required.1.is_empty() { LIFTED_OUTCOME } else { "required" }, required),
+            false => (if required.1.is_empty() { Outcome::Lifted } else { Outcome::Required }, required),
         };
         let subtract =
             |all: &[PolicyId], others: &[PolicyId]| all.iter().filter(|it| !others.contains(it)).cloned().collect();
@@ -49,7 +49,7 @@ impl PolicyChange {
     }
 
     fn to_entry(&self, list: &MemberList) -> HistoryEntry {
-        let mut entry = HistoryEntry::of_command(EntryKind::Policy, self.outcome, list);
+        let mut entry = HistoryEntry::of_command(EntryKind::Policy, self.outcome.name(), list);
         (entry.policies, entry.ended_policies) = (self.added.clone(), self.ended.clone());
         entry
     }
@@ -119,7 +119,7 @@ impl PolicyEditor {
         let explain = |error| Failure::cluster("cannot change the cluster's history", &error);
         for _ in 0..MAX_ATTEMPTS {
             let before = self.client.read_history(&self.endpoint, ClusterHistory::MAX_KEYS).await.map_err(explain)?;
-            let change = PolicyChange { outcome: LIFTED_OUTCOME, added: Vec::new(), ended: Vec::new() };
+            let change = PolicyChange { outcome: Outcome::Lifted, added: Vec::new(), ended: Vec::new() };
             let mut after = before.clone();
             if before.find_binding().is_some() {
                 after.append(change.to_entry(&self.view.list()));
@@ -139,12 +139,13 @@ impl PolicyEditor {
     }
 
     /// Returns the change as a run for notifiers, with the policies that have come, or else with those that have gone.
-    pub fn describe_change(&self) -> Option<(Milestones, Vec<PolicyId>)> {
+    pub fn describe_change(&self) -> Option<(RunLog, Vec<PolicyId>)> {
         let change = self.change.as_ref()?;
         let policies = if change.added.is_empty() { &change.ended } else { &change.added };
-        let mut milestones = Milestones::start("policy".to_owned(), "policy", "the cluster".to_owned());
-        milestones.finish(change.outcome, 0, Problem::new(change.to_entry(&self.view.list()).describe_change()));
-        Some((milestones, policies.clone()))
+        let message = change.to_entry(&self.view.list()).describe_change();
+        let mut log = RunLog::start("policy".to_owned(), RunKind::Policy, "the cluster".to_owned());
+        log.finish(change.outcome, 0, Problem::new(message), true);
+        Some((log, policies.clone()))
     }
 
     async fn read(&mut self) -> Result<(), Failure> {

@@ -9,6 +9,7 @@ use runner_core::cluster::MemberList;
 use runner_core::diagnosis::{Diagnosis, Known, diagnose};
 use runner_core::pipeline::{Failure, Gate, Identity, Interrupt, JoinPlan, Outcome, Timeouts};
 use runner_core::refusal::Code;
+use runner_core::terms::Step;
 use tokio::sync::Notify;
 
 use super::client::Client;
@@ -34,7 +35,7 @@ pub(super) struct Operator {
 struct Unheard;
 
 impl Host for Unheard {
-    fn begin_step(&self, _: &'static str, _: &str) {}
+    fn begin_step(&self, _: Step, _: &str) {}
 
     fn warn(&self, _: &str) {}
 

@@ -13,7 +13,7 @@ use crate::record::summary::convert_members;
 pub(super) const OPERATION: &str = "recover";
 
 fn find_outcome(recovery: &Recovery) -> Option<String> {
-    recovery.phase.name_outcome().map(str::to_owned)
+    recovery.phase.to_outcome().map(|outcome| outcome.to_string())
 }
 
 pub(super) fn list_run(path: &Path) -> io::Result<Option<Run>> {

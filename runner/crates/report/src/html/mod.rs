@@ -67,7 +67,6 @@ fn render_header(run: &Run, record: &StoredRecord) -> Markup {
     let is_current = record.outcome == run.outcome && !run.running;
     let tone = match run.outcome.as_deref().and_then(Outcome::from_name) {
         Some(outcome) if outcome.exit_status() == 0 => "good",
-        None if run.outcome.as_deref() == Some("recovered") => "good",
         Some(_) if !run.running => "bad",
         _ => "warn",
     };

@@ -34,7 +34,7 @@ const OTHER_WORDS: &str = "data-dir quota-backend-bytes election-timeout heartbe
     cipher-suites compaction-batch-limit compaction-sleep-interval corrupt-check-time grpc-keepalive-interval grpc-keepalive-min-time \
     grpc-keepalive-timeout max-concurrent-streams max-learners max-request-bytes max-txn-ops pre-vote snapshot-catchup-entries snapshot-count \
     bind-address etcd-arg log-file plugin-settings secure-port tls-max-version tls-min-version watch-progress-notify-interval \
-    advertise-address after-removal auto-restart config-file content-type corrupt-check dry-run etcd-servers for-other-node forbid-bootstrap go-back healthcheck-client if-present \
+    advertise-address after-removal auto-restart config-file content-type corrupt-check dry-run etcd-servers for-other-node go-back healthcheck-client if-present \
     ignore-api-endpoint ignore-newer is kubeadm-join log-outputs override-policy password-file pki-dir rolled-back run-started start-member state-dir";
 /// What stands before a code of one word.
 const CODE_OPENINGS: [&str; 7] = [

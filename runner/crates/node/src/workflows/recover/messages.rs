@@ -3,8 +3,9 @@
 use parking_lot::Mutex;
 use runner_core::Problem;
 use runner_core::cluster::MemberList;
-use runner_core::milestone::{Milestone, Milestones};
 use runner_core::pipeline::{Failure, Identity};
+use runner_core::run_log::RunLog;
+use runner_core::terms::{Outcome, RunKind, Step};
 use runner_recovery::{Phase, Recovery};
 
 use crate::host::Host;
@@ -15,42 +16,42 @@ use crate::state::MemberState;
 pub(crate) struct Messages<'a> {
     state: &'a MemberState,
     host: &'a dyn Host,
-    milestones: Mutex<Milestones>,
+    log: Mutex<RunLog>,
 }
 
 impl<'a> Messages<'a> {
     pub(super) fn new(state: &'a MemberState, recovery: &Recovery, host: &'a dyn Host) -> Self {
-        let milestones = Milestones::start(recovery.plan.run.clone(), "recover", recovery.plan.name.clone());
-        Self { state, host, milestones: Mutex::new(milestones) }
+        let log = RunLog::start(recovery.plan.run.clone(), RunKind::Recover, recovery.plan.name.clone());
+        Self { state, host, log: Mutex::new(log) }
     }
 
     /// Writes the run's record, and sends its spans. Neither changes the exit status.
-    pub(crate) fn write_record(&self, recovery: &Recovery, ended: &Result<(), Failure>) -> Milestones {
-        let outcome = match (recovery.phase.name_outcome(), ended) {
+    pub(crate) fn write_record(&self, recovery: &Recovery, ended: &Result<(), Failure>) -> RunLog {
+        let outcome = match (recovery.phase.to_outcome(), ended) {
             (Some(outcome), _) => outcome,
-            (None, Ok(())) => "recovered",
-            (None, Err(failure)) => failure.outcome.name(),
+            (None, Ok(())) => Outcome::Recovered,
+            (None, Err(failure)) => failure.outcome,
         };
         let (exit_status, problem) = match ended {
             Ok(()) => (0, Problem::new(format!("the recovery of {} is over: {outcome}", recovery.plan.name))),
             Err(failure) => (failure.outcome.exit_status(), self.host.complete_problem(failure)),
         };
-        let mut milestones = self.milestones.lock();
-        milestones.finish(outcome, exit_status, problem);
-        self.host.keep_record(self.state, &milestones, recovery.phase != Phase::RolledBack);
-        milestones.clone()
+        let mut log = self.log.lock();
+        log.finish(outcome, exit_status, problem, recovery.phase != Phase::RolledBack);
+        self.host.keep_record(self.state, &log);
+        log.clone()
     }
 }
 
 impl runner_recovery::Host for Messages<'_> {
-    fn begin_step(&self, name: &'static str, text: &str) {
-        self.milestones.lock().start_step(name, text);
-        self.host.say_cleaned(&format!("{name}: {text}"));
+    fn begin_step(&self, step: Step, text: &str) {
+        self.log.lock().start_step(step, text);
+        self.host.say_cleaned(&format!("{step}: {text}"));
     }
 
     fn warn(&self, text: &str) {
         let text = self.host.complete(text);
-        self.milestones.lock().emit(Milestone::Warning { message: text.clone() });
+        self.log.lock().warn(&text);
         self.host.warn(&text);
     }
 
