@@ -254,11 +254,6 @@ pub trait EventSink: Send + Sync {
     fn keeps_summary(&self) -> bool {
         false
     }
-
-    /// Returns how many findings were warnings so far, also before the run began. Zero if this receiver does not count.
-    fn count_warnings(&self) -> usize {
-        0
-    }
 }
 
 /// A receiver that discards every event.

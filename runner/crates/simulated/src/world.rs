@@ -265,6 +265,7 @@ impl World {
             policy_feed: Arc::new(Feed::new(self.verdicts.clone(), self.plan.gate)),
             complete_event: Arc::new(|event| event),
             first_seen_file: None,
+            shown_warnings: Arc::default(),
             monitors: self.monitors.clone().map(|m| m as Arc<dyn PolicyEngine>),
             platform: self.platform.clone(),
             sink: self.events.clone(),

@@ -23,13 +23,15 @@ struct StartFirst {
     readers: Arc<dyn EventSink>,
     /// The events that came too early, or `None` once the run has started.
     early: Mutex<Option<Vec<Event>>>,
-    warnings: AtomicUsize,
+    warnings: Arc<AtomicUsize>,
 }
 
 /// The readers of one run.
 pub(crate) struct Readers {
     /// The sink that receives the run's events.
     pub(crate) sink: Arc<dyn EventSink>,
+    /// How many warnings were shown since the previous run.
+    pub(crate) warnings: Arc<AtomicUsize>,
     record: Arc<RunRecord>,
     background: Arc<Background>,
 }
@@ -47,9 +49,9 @@ impl Readers {
         let (here, outside) = (commands.before(Arc::new(sink)), commands.for_outside().before(Arc::new(exporters)));
         let both = Arc::new(Fanout(vec![here, outside]));
         let readers = Arc::new(FailureObserver::new(commands.clone(), Arc::clone(&context.tally), both));
-        let warnings = AtomicUsize::new(context.tally.early_warnings.swap(0, Ordering::Relaxed));
-        let sink = Arc::new(StartFirst { readers, early: Mutex::new(Some(Vec::new())), warnings });
-        Self { sink, record, background }
+        let warnings = Arc::new(AtomicUsize::new(context.tally.early_warnings.swap(0, Ordering::Relaxed)));
+        let sink = Arc::new(StartFirst { readers, early: Mutex::new(Some(Vec::new())), warnings: Arc::clone(&warnings) });
+        Self { sink, warnings, record, background }
     }
 
     /// Waits until everything is shown.
@@ -109,10 +111,6 @@ impl EventSink for StartFirst {
         self.readers.keeps_summary()
     }
 
-    fn count_warnings(&self) -> usize {
-        self.warnings.load(Ordering::Relaxed)
-    }
-
     fn emit(&self, event: Event) {
         if matches!(event.kind, EventKind::Finding { severity: Severity::Warning, waived: None, monitored: false, .. }) {
             self.warnings.fetch_add(1, Ordering::Relaxed);
@@ -140,8 +138,7 @@ mod tests {
     #[test]
     fn the_run_starts_before_its_plugins_are_loaded() {
         let buffer = Arc::new(Buffer::default());
-        let sink =
-            StartFirst { readers: buffer.clone(), early: Mutex::new(Some(Vec::new())), warnings: AtomicUsize::new(0) };
+        let sink = StartFirst { readers: buffer.clone(), early: Mutex::new(Some(Vec::new())), warnings: Arc::default() };
         let log = |message: &str| EventKind::PluginLog {
             plugin: "p".to_owned(),
             level: LogLevel::Info,

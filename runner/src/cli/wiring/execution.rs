@@ -56,6 +56,7 @@ pub(crate) async fn execute_until(
         .services(&plan, &context.defaults, sink, to, session.as_ref(), move |text| printer.say_verbatim(&text))?;
     let for_notifiers = commands.for_outside();
     services.complete_event = Arc::new(move |event| for_notifiers.complete_event(event));
+    services.shown_warnings = Arc::clone(&readers.warnings);
     services.first_seen_file = Some(state.locate_first_seen());
     let interrupt = begins(&mut services);
     let run = plan.run.clone();

@@ -1,5 +1,7 @@
 //! Runs the checks of a change without making it.
 
+use std::sync::Arc;
+
 use runner_core::pipeline::{Failure, JoinPlan, Outcome, check_for_worker, check_only};
 use runner_core::workflow::dry_run;
 use runner_node::setup::run_config::RunConfig;
@@ -41,6 +43,7 @@ pub(crate) async fn try_plan(
         run_config.services(&plan, &context.defaults, readers.sink.clone(), None, session.as_ref(), move |text| {
             printer.say_verbatim(&text)
         })?;
+    services.shown_warnings = Arc::clone(&readers.warnings);
     services.first_seen_file = Some(state.locate_first_seen());
     let interrupt = signals::listen(printer);
     let conclusion = match role {

@@ -123,6 +123,20 @@ fn codes(ended: &Finished) -> Vec<String> {
 }
 
 #[tokio::test]
+async fn the_summary_of_the_checks_counts_a_warning_from_before_them() {
+    let scene = Scene::set(2).await;
+    let mut command = scene.command("join", &scene.api.kubeconfig);
+    command.env("ETCD_ELECTION_TIMEOUT", "5000");
+    let ended = Spawned::start(command).finish(SOON).await.expect_code(0);
+
+    let early = ended.stderr.lines().filter(|line| line.starts_with("warning:")).count();
+    let in_run = codes(&ended);
+    assert!(in_run.iter().any(|code| code == "etcd-variable-ignored"), "{ended:#?}");
+    let step = ended.events_of("step-finished").into_iter().find(|step| step["step"] == "check").unwrap();
+    assert!(step["summary"].as_str().unwrap().starts_with(&format!("{} warning", early + in_run.len())), "{ended:#?}");
+}
+
+#[tokio::test]
 async fn a_join_with_the_least_rights_finds_etcd_and_is_seen() {
     let scene = Scene::set(3).await;
     scene.api.rbac(RBAC);

@@ -279,6 +279,7 @@ impl RunConfig {
             policy_feed,
             complete_event,
             first_seen_file: None,
+            shown_warnings: Arc::default(),
             platform,
             sink,
         })

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 
 use crate::cluster::Cluster;
 use crate::event::{Event, EventSink};
@@ -28,6 +29,8 @@ pub struct Services {
     pub complete_event: Arc<dyn Fn(Event) -> Event + Send + Sync>,
     /// Where this node notes when it first saw a change that the history lacks, if anywhere.
     pub first_seen_file: Option<PathBuf>,
+    /// How many warnings the operator has seen, also before the run began.
+    pub shown_warnings: Arc<AtomicUsize>,
     /// The platform that the members run on, or `None` if none is known.
     pub platform: Option<Arc<dyn Platform>>,
     /// The receiver of all events.

@@ -2,6 +2,7 @@
 //! checks, the platform's and the plugins' concurrently.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use async_trait::async_trait;
 
@@ -113,7 +114,7 @@ impl Action for Check {
         let refused = find_refusal(Outcome::CheckRefused, "", &built_in);
         plugin_checks::conclude(run, &view, answers, refused, &mut counts).await?;
         notices::send(run, Notice::ChangeStarted);
-        Ok(counts.summary(run.services.sink.count_warnings()))
+        Ok(counts.summary(run.services.shown_warnings.load(Ordering::Relaxed)))
     }
 }
 
