@@ -188,7 +188,7 @@ pub struct EndDetails {
     /// For a failed run. The command adds it, because only the command knows its own flags.
     #[serde(flatten)]
     pub failure: Option<FailureFields>,
-    /// Only for a receiver that [keeps it](EventSink::keeps_summary).
+    /// For the record of a run that went through the pipeline.
     #[serde(skip)]
     pub summary: Option<Box<RunSummary>>,
 }
@@ -249,11 +249,6 @@ pub struct Usage {
 pub trait EventSink: Send + Sync {
     /// Receives one event.
     fn emit(&self, event: Event);
-
-    /// Whether this receiver wants [`EndDetails::summary`]. A summary costs requests.
-    fn keeps_summary(&self) -> bool {
-        false
-    }
 }
 
 /// A receiver that discards every event.
@@ -279,10 +274,6 @@ impl Event {
 impl<T: EventSink + ?Sized> EventSink for std::sync::Arc<T> {
     fn emit(&self, event: Event) {
         (**self).emit(event);
-    }
-
-    fn keeps_summary(&self) -> bool {
-        (**self).keeps_summary()
     }
 }
 

@@ -113,10 +113,6 @@ impl Shared {
 }
 
 impl EventSink for Fanout {
-    fn keeps_summary(&self) -> bool {
-        self.0.iter().any(|sink| sink.keeps_summary())
-    }
-
     fn emit(&self, event: Event) {
         if let Some((last, others)) = self.0.split_last() {
             others.iter().for_each(|sink| sink.emit(event.clone()));

@@ -199,10 +199,6 @@ impl RunRecord {
 }
 
 impl EventSink for RunRecord {
-    fn keeps_summary(&self) -> bool {
-        true
-    }
-
     fn emit(&self, event: Event) {
         self.record.lock().take(event);
     }

@@ -370,10 +370,6 @@ struct Completing {
 }
 
 impl EventSink for Completing {
-    fn keeps_summary(&self) -> bool {
-        self.inner.keeps_summary()
-    }
-
     fn emit(&self, event: Event) {
         self.inner.emit(self.commands.complete_event(event));
     }

@@ -99,10 +99,6 @@ impl FailureObserver {
 }
 
 impl EventSink for FailureObserver {
-    fn keeps_summary(&self) -> bool {
-        self.inner.keeps_summary()
-    }
-
     fn emit(&self, mut event: Event) {
         match &mut event.kind {
             EventKind::Finding { source, severity: Severity::Error, code, .. } if source == "runner" => {

@@ -107,10 +107,6 @@ pub(crate) fn print_findings(findings: &[Finding], context: &Context) {
 }
 
 impl EventSink for StartFirst {
-    fn keeps_summary(&self) -> bool {
-        self.readers.keeps_summary()
-    }
-
     fn emit(&self, event: Event) {
         if matches!(event.kind, EventKind::Finding { severity: Severity::Warning, waived: None, monitored: false, .. }) {
             self.warnings.fetch_add(1, Ordering::Relaxed);

@@ -89,11 +89,8 @@ async fn execute_workflow(
 
 /// Writes the end to the journal, and tells everybody.
 async fn close(mut run: Run, ending: Ending, interrupt: &Interrupt) -> Conclusion {
-    let (has_entry, keeps_summary) = (history::is_due(&run), run.services.sink.keeps_summary());
-    let mut members = None;
-    if has_entry || keeps_summary {
-        members = interrupt.leave.run_until_cancelled(summary::read_members(&run)).await.flatten();
-    }
+    let has_entry = history::is_due(&run);
+    let members = interrupt.leave.run_until_cancelled(summary::read_members(&run)).await.flatten();
     // Before the journal ends, so that a resumed run completes the entry of one that is killed here.
     if has_entry {
         Box::pin(history::complete(&mut run, &ending, members.clone(), interrupt)).await;
@@ -110,7 +107,7 @@ async fn close(mut run: Run, ending: Ending, interrupt: &Interrupt) -> Conclusio
         steps::announce(&mut run, &finished).await;
     }
     finish(&mut run, Step::Announce, began, String::new());
-    if keeps_summary && let EventKind::RunFinished { details, .. } = &mut finished.kind {
+    if let EventKind::RunFinished { details, .. } = &mut finished.kind {
         details.summary = Some(Box::new(summary::build(&run, members.map(|(_, list)| list))));
     }
     run.services.sink.emit(finished);
