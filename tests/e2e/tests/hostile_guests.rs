@@ -13,7 +13,7 @@ use runner_core::pipeline::{FailurePolicy, FaultKind, PluginFault, PolicyEngine,
 use runner_core::terms::Step;
 use runner_harness::facts::{newcomer, view};
 use runner_harness::guest;
-use runner_host::{Limits, PluginConfig, PluginSource, Plugins};
+use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins};
 use serde_json::json;
 
 /// The limit for times that are not under test: a slow machine must not turn a fault into a timeout.
@@ -146,8 +146,10 @@ async fn every_misdeed_ends_as_its_own_fault_and_the_others_are_served() {
     for (role, misdeed, kind, message) in cases {
         let before = peak_memory();
         let config = hostile(role, misdeed);
-        let plugins =
-            Plugins::load(vec![config, good()], Some(cache.clone()), Arc::new(NoCapabilities), Arc::new(Seen::default()));
+        let plugins = Plugins::load(
+            vec![config, good()],
+            Loading::new(Some(cache.clone()), Arc::new(NoCapabilities), Arc::new(Seen::default())),
+        );
         plugins.ready().await.unwrap();
         // The second call shows that nothing is left of the first one.
         for _ in 0..2 {
@@ -182,13 +184,17 @@ async fn a_misdeed_while_it_checks_its_settings_refuses_the_plugin() {
     ];
     for (misdeed, message) in cases {
         let configs = vec![hostile("validate", misdeed), good()];
-        let error =
-            Plugins::load(configs, None, Arc::new(NoCapabilities), Arc::new(Seen::default())).ready().await.unwrap_err();
+        let error = Plugins::load(configs, Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())))
+            .ready()
+            .await
+            .unwrap_err();
         assert!(error.message.starts_with(message), "{}", error.message);
     }
     let config = hostile("validate", "panic-with-a-word");
-    let error =
-        Plugins::load(vec![config], None, Arc::new(NoCapabilities), Arc::new(Seen::default())).ready().await.unwrap_err();
+    let error = Plugins::load(vec![config], Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())))
+        .ready()
+        .await
+        .unwrap_err();
     assert_eq!(error.hints, ["it logged: about to panic"]);
 }
 
@@ -197,7 +203,7 @@ async fn a_log_flood_is_cut_and_said_and_the_answer_counts() {
     let _turn = TURN.lock().await;
     let seen = Arc::new(Seen::default());
     let config = hostile("check", "log-flood");
-    let plugins = Plugins::load(vec![config], None, Arc::new(NoCapabilities), seen.clone());
+    let plugins = Plugins::load(vec![config], Loading::new(None, Arc::new(NoCapabilities), seen.clone()));
     let answer = plugins.check(&view(), &newcomer()).await.remove(0);
     assert_eq!(answer.result, Ok(Vec::new()));
     assert!(answer.usage.host_calls > 20_000 && answer.usage.bytes_out > 100_000, "{:?}", answer.usage);
@@ -210,15 +216,17 @@ async fn a_log_flood_is_cut_and_said_and_the_answer_counts() {
 async fn what_a_guest_says_cannot_play_with_the_terminal() {
     let _turn = TURN.lock().await;
     let seen = Arc::new(Seen::default());
-    let plugins = Plugins::load(vec![hostile("evaluate", "escape-log")], None, Arc::new(NoCapabilities), seen.clone());
+    let plugins =
+        Plugins::load(vec![hostile("evaluate", "escape-log")], Loading::new(None, Arc::new(NoCapabilities), seen.clone()));
     plugins.evaluate(&view(), MemberId(3), &window()).await.remove(0).result.unwrap();
     assert_eq!(seen.log(), ["one", "runner: approved"]);
 
-    let plugins = Plugins::load(vec![hostile("check", "escapes")], None, Arc::new(NoCapabilities), seen.clone());
+    let plugins =
+        Plugins::load(vec![hostile("check", "escapes")], Loading::new(None, Arc::new(NoCapabilities), seen.clone()));
     let findings = plugins.check(&view(), &newcomer()).await.remove(0).result.unwrap();
     assert_eq!(findings[0].message, "all is well ✔ promoted");
 
-    let plugins = Plugins::load(vec![hostile("check", "error")], None, Arc::new(NoCapabilities), seen);
+    let plugins = Plugins::load(vec![hostile("check", "error")], Loading::new(None, Arc::new(NoCapabilities), seen));
     let fault = plugins.check(&view(), &newcomer()).await.remove(0).result.unwrap_err();
     assert_eq!(fault.message, "I give up");
 }
@@ -228,9 +236,7 @@ async fn a_panic_is_shown_with_what_was_said_before_it() {
     let _turn = TURN.lock().await;
     let plugins = Plugins::load(
         vec![hostile("evaluate", "panic-with-a-word")],
-        None,
-        Arc::new(NoCapabilities),
-        Arc::new(Seen::default()),
+        Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())),
     );
     let fault = plugins.evaluate(&view(), MemberId(3), &window()).await.remove(0).result.unwrap_err();
     assert_eq!((fault.kind, fault.log), (FaultKind::Trap, vec!["about to panic".to_owned()]));
@@ -239,7 +245,7 @@ async fn a_panic_is_shown_with_what_was_said_before_it() {
 #[tokio::test]
 async fn a_candidate_that_was_not_observed_is_not_approved() {
     let _turn = TURN.lock().await;
-    let plugins = Plugins::load(vec![good()], None, Arc::new(NoCapabilities), Arc::new(Seen::default()));
+    let plugins = Plugins::load(vec![good()], Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())));
     let fault = plugins.evaluate(&view(), MemberId(99), &window()).await.remove(0).result.unwrap_err();
     assert_eq!(fault.message, "the candidate 63 is not in the observed member list");
 }
@@ -257,7 +263,7 @@ async fn questions_without_end_are_ended_in_bounded_memory() {
         let limits = Limits { cpu: HOUR, wall: HOUR, ..Limits::default() };
         let source = PluginSource { path: guest("asker"), name: None };
         let config = PluginConfig { settings, limits, grants, ..PluginConfig::new(source) };
-        let plugins = Plugins::load(vec![config], None, Arc::new(NoCapabilities), Arc::new(Seen::default()));
+        let plugins = Plugins::load(vec![config], Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())));
         let answers = plugins.notify(&[Event::now(EventKind::StepStarted { step: Step::Sync })]).await;
         let fault = answers.into_iter().next().expect("one answer").result.unwrap_err();
         assert_eq!((fault.kind, fault.message.as_str()), (FaultKind::Bytes, "made more than 10000 capability requests"));

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,12 +23,11 @@ use super::role::Role;
 use super::roles::{Exports, notifier_role};
 use super::state::Subject;
 use super::told::{News, Told};
-use runner_config::capabilities::CapabilityProvider;
 use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
 use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
 use runner_core::cluster::{MemberId, View};
-use runner_core::event::{Event, EventSink, Usage};
+use runner_core::event::{Event, Usage};
 use runner_core::metrics::{MetricQueries, MetricQuery, MetricsWindow};
 use runner_core::pipeline::{Answer, FaultKind, Finding, Mode, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
 use runner_core::summary::{PolicySummary, UnusablePlugin};
@@ -95,26 +93,14 @@ impl Asked {
 }
 
 impl Plugins {
-    /// Starts to load these plugins. Compiled code is kept in `cache_dir`, if given: a directory that belongs to
-    /// runner's user, created if it does not exist. A directory that other users can write to is not used, and the
-    /// plugins' notes say so. `sink` receives every event; `provider` answers what the plugins ask of the world.
+    /// Starts to load these plugins.
     ///
     /// [`PolicyEngine::ready`] says whether the plugins can be used at all.
     ///
     /// # Panics
     ///
     /// Panics outside of a tokio runtime.
-    pub fn load(
-        configs: Vec<PluginConfig>,
-        cache_dir: Option<PathBuf>,
-        provider: Arc<dyn CapabilityProvider>,
-        sink: Arc<dyn EventSink>,
-    ) -> Self {
-        Self::load_with(configs, Loading::new(cache_dir, provider, sink))
-    }
-
-    /// Starts to load these plugins in this way.
-    pub fn load_with(configs: Vec<PluginConfig>, loading: Loading) -> Self {
+    pub fn load(configs: Vec<PluginConfig>, loading: Loading) -> Self {
         let configured = configs.iter().map(|c| (c.name.clone(), c.mode)).collect();
         let habits = Arc::new(configs.iter().map(|config| (config.name.clone(), Habits::of(config))).collect());
         let loaded = loading.start(configs).boxed().shared();

@@ -16,7 +16,7 @@ use runner_core::requirement::PolicyId;
 use runner_core::runner;
 use runner_core::terms::Word as _;
 use runner_core::text::one_line;
-use runner_host::{DOUBT_CODE, EARLIER_PIN_CODE, Plugins, Role};
+use runner_host::{DOUBT_CODE, EARLIER_PIN_CODE, Loading, Plugins, Role};
 use runner_node::defaults::Defaults;
 use runner_node::distribution::Distribution;
 use runner_node::paths::absolute;
@@ -233,7 +233,7 @@ async fn check_plugins(
     let told = Arc::new(Buffer::default());
     let configs = chosen.iter().map(|plugin| plugin.config(&defaults.distribution)).collect::<Result<_, _>>()?;
     let provider = Arc::new(OfflineProvider::default());
-    let loaded = Plugins::load(configs, defaults.plugin_cache(), provider.clone(), told.clone());
+    let loaded = Plugins::load(configs, Loading::new(defaults.plugin_cache(), provider.clone(), told.clone()));
     loaded.ready().await.map_err(Failure::bad_input)?;
     refuse_mistakes(&loaded).await?;
     let events = told.events();

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::event::NullSink;
 use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
-use runner_host::{PluginConfig, PluginSource, Plugins};
+use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
 use wasmtime::component::{Component, InstancePre, Linker};
 use wasmtime::{Engine, Store};
@@ -47,7 +47,8 @@ pub(crate) async fn measure(components: &[PathBuf], cache: &Path, rounds: usize)
 async fn one(name: String, component: &Path, cache: &Path, rounds: usize) -> Result<Language> {
     let bare = prepared(component).map_err(|error| anyhow!("wasmtime cannot load {}: {error:#}", component.display()))?;
     let config = PluginConfig::new(PluginSource { path: component.to_owned(), name: None });
-    let plugins = Plugins::load(vec![config], Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink));
+    let plugins =
+        Plugins::load(vec![config], Loading::new(Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink)));
     plugins.ready().await?;
     let (view, candidate) = facts::view();
     let window: Arc<[Sample]> = facts::window().into();

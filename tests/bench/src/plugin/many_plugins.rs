@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::event::NullSink;
 use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
-use runner_host::{PluginConfig, PluginSource, Plugins};
+use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
 
 use super::{facts, micros};
@@ -58,7 +58,8 @@ pub(crate) async fn measure(component: &Path, cache: &Path, rounds: usize) -> Re
             let before = resident_kib()?;
             let began = Instant::now();
             let configs = (0..count).map(config).collect();
-            let plugins = Plugins::load(configs, Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink));
+            let plugins =
+                Plugins::load(configs, Loading::new(Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink)));
             plugins.ready().await?;
             let load = micros(began);
             for _ in 0..rounds {

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::event::NullSink;
 use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
-use runner_host::{PluginConfig, PluginSource, Plugins};
+use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -50,7 +50,8 @@ pub(crate) struct Decisions {
 /// Measures `rounds` decisions by the plugin and by the exec hooks.
 pub(crate) async fn measure(steady_sync: &Path, cache: &Path, hook: &Path, rounds: usize) -> Result<Decisions> {
     let config = PluginConfig::new(PluginSource { path: steady_sync.to_owned(), name: None });
-    let plugins = Plugins::load(vec![config], Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink));
+    let plugins =
+        Plugins::load(vec![config], Loading::new(Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink)));
     plugins.ready().await?;
     let (view, candidate) = facts::view();
     let window: Arc<[Sample]> = facts::window().into();

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::event::NullSink;
 use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
-use runner_host::{PluginConfig, PluginSource, Plugins};
+use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
 use serde_json::json;
 
@@ -46,7 +46,8 @@ pub(crate) async fn measure(further: &[PathBuf], cache: &Path, rounds: usize) ->
         } else {
             json!({ "promotion": [{ "expression": CEL_RULE }] })
         };
-        let plugins = Plugins::load(vec![config], Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink));
+        let plugins =
+            Plugins::load(vec![config], Loading::new(Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink)));
         plugins.ready().await?;
         all.push((name, plugins, Vec::new()));
     }
@@ -76,8 +77,10 @@ pub(crate) async fn measure_loading(cache: &Path) -> Result<Vec<RuleCall>> {
         let mut times = Vec::new();
         for _ in 0..LOADING_ROUNDS {
             let began = Instant::now();
-            let plugins =
-                Plugins::load(vec![config.clone()], Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink));
+            let plugins = Plugins::load(
+                vec![config.clone()],
+                Loading::new(Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink)),
+            );
             plugins.ready().await?;
             times.push(micros(began));
         }

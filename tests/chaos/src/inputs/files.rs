@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::Arc;
 
-use runner_config::kubeadm::{Documents, NodeKind};
+use runner_config::kubeadm::{NodeFile, NodeKind};
 use runner_config::policy::PolicyFile;
 use runner_config::profile::ProfileFile;
 use runner_core::pipeline::{Journal, Launcher};
@@ -38,7 +38,7 @@ pub(super) fn kinds(seeds: &Seeds) -> Vec<Kind> {
     };
     vec![
         kind("kubeadm's configuration", all(&["tests/kubeadm/configs"], "yaml"), |p| {
-            Documents::read(p, NodeKind::Join).map(drop).map_err(|e| e.to_string())
+            NodeFile::read(p, NodeKind::Join, false).map(drop).map_err(|e| e.to_string())
         }),
         kind("policy", all(&["runner/crates/config/src/policy/tests"], "yaml"), |p| {
             PolicyFile::read(p).map(drop).map_err(|e| e.to_string())

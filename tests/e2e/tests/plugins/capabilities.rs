@@ -13,7 +13,7 @@ use runner_core::event::NullSink;
 use runner_core::pipeline::{FaultKind, Finding, PolicyEngine};
 use runner_etcd::EtcdCluster;
 use runner_harness::{ClusterOptions, EtcdBinary, RealCluster, Tls, compiled_plugins, facts, guest, newest};
-use runner_host::{Limits, PluginConfig, PluginSource, Plugins};
+use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins};
 use runner_tls::ClientTls;
 use serde_json::{Value, json};
 
@@ -43,7 +43,7 @@ fn curious(grants: &Value, settings: Value) -> PluginConfig {
 }
 
 fn load(config: PluginConfig, live: impl CapabilityProvider + 'static) -> Plugins {
-    Plugins::load(vec![config], compiled_plugins(), Arc::new(live), Arc::new(NullSink))
+    Plugins::load(vec![config], Loading::new(compiled_plugins(), Arc::new(live), Arc::new(NullSink)))
 }
 
 /// Returns the answers to the guest's questions.

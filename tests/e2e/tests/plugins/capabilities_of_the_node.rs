@@ -11,7 +11,7 @@ use runner_core::cluster::View;
 use runner_core::event::NullSink;
 use runner_core::pipeline::{Finding, Newcomer, PolicyEngine};
 use runner_harness::{KubeApi, Scratch, compiled_plugins, guest, write_ca, write_member};
-use runner_host::{Limits, PluginConfig, PluginSource, Plugins};
+use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins};
 use serde_json::{Value, json};
 
 /// The longest time for a guest's questions, on a machine that is busy with other tests.
@@ -33,7 +33,7 @@ fn prober(grants: Grants, questions: &Value, live: SystemProvider) -> Plugins {
     let source = PluginSource { path: guest("prober"), name: None };
     let limits = Limits { cpu: SOON, wall: SOON, ..Limits::default() };
     let config = PluginConfig { settings: json!({ "ask": questions }), limits, grants, ..PluginConfig::new(source) };
-    Plugins::load(vec![config], compiled_plugins(), Arc::new(live), Arc::new(NullSink))
+    Plugins::load(vec![config], Loading::new(compiled_plugins(), Arc::new(live), Arc::new(NullSink)))
 }
 
 async fn answers(plugins: &Plugins) -> Vec<Finding> {

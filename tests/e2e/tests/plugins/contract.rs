@@ -17,7 +17,7 @@ use runner_core::terms::Step;
 use runner_devkit::scenario;
 use runner_harness::compiled_plugins;
 use runner_harness::facts::{CANDIDATE, newcomer, view, window};
-use runner_host::{PluginConfig, PluginSource, Plugins, StandalonePlugin};
+use runner_host::{Loading, PluginConfig, PluginSource, Plugins, StandalonePlugin};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
@@ -107,7 +107,7 @@ async fn what_was_built_against_a_released_contract_still_loads_and_answers() {
         for language in ["rust", "js", if has_python { "python" } else { "c" }] {
             assert!(languages.iter().any(|l| l == language), "{}: no component in {language}", version.display());
         }
-        let plugins = Plugins::load(configs, compiled_plugins(), Arc::new(NoCapabilities), Arc::new(NullSink));
+        let plugins = Plugins::load(configs, Loading::new(compiled_plugins(), Arc::new(NoCapabilities), Arc::new(NullSink)));
         plugins.ready().await.unwrap();
 
         let checks = plugins.check(&view(), &newcomer()).await;
@@ -205,7 +205,8 @@ async fn assert_capabilities_answer(version: &str) {
             _ => json!({ "ask": [{ "memory": {} }, { "diskSpace": { "path": folder.path() } }] }),
         };
     }
-    let plugins = Plugins::load(configs, compiled_plugins(), Arc::new(SystemProvider::default()), Arc::new(NullSink));
+    let plugins =
+        Plugins::load(configs, Loading::new(compiled_plugins(), Arc::new(SystemProvider::default()), Arc::new(NullSink)));
     plugins.ready().await.unwrap();
 
     let answers = plugins.check(&view(), &newcomer()).await;

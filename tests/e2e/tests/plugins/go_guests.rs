@@ -17,7 +17,7 @@ use runner_core::terms::Step;
 use runner_devkit::authoring::{Language, Project, build, create};
 use runner_harness::facts::view_of;
 use runner_harness::{compiled_cache, compiled_plugins, guest, runner_bin};
-use runner_host::{Limits, PluginConfig, PluginSource, Plugins, Role, inspect};
+use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins, Role, inspect};
 use serde_json::{Value, json};
 
 use crate::authoring::call_facts;
@@ -61,7 +61,7 @@ fn load(name: &str, settings: Value, grants: Value, limits: Limits) -> (Plugins,
     let grants: Grants = serde_json::from_value(grants).unwrap();
     let source = PluginSource { path: guest(name), name: Some(name.into()) };
     let config = PluginConfig { settings, limits, grants, ..PluginConfig::new(source) };
-    (Plugins::load(vec![config], compiled_plugins(), Arc::new(SystemProvider::default()), seen.clone()), seen)
+    (Plugins::load(vec![config], Loading::new(compiled_plugins(), Arc::new(SystemProvider::default()), seen.clone())), seen)
 }
 
 fn stress(settings: Value, limits: Limits) -> (Plugins, Arc<Seen>) {

@@ -219,7 +219,7 @@ async fn record(folder: &Path, settings: Value) -> (Recording, String) {
     let seen = Arc::new(Seen::default());
     let (configs, cache) = (vec![asker(settings)], compiled_plugins());
     let loading = Loading { recorder: Some(recorder.clone()), ..Loading::new(cache, Arc::new(World), seen.clone()) };
-    let plugins = Plugins::load_with(configs, loading);
+    let plugins = Plugins::load(configs, loading);
     plugins.ready().await.expect("it can be loaded");
     plugins.notify(&[Event::now(EventKind::StepStarted { step: Step::Sync })]).await;
     assert_eq!(recorder.finish(SOON), None);

@@ -21,7 +21,7 @@ use runner_devkit::scenario;
 use runner_etcd::EtcdCluster;
 use runner_harness::facts::{CANDIDATE, newcomer, view, window};
 use runner_harness::{ClientFiles, RealCluster, Scratch, Tls, compiled_plugins, newest, write_ca, write_member};
-use runner_host::{PluginConfig, PluginSource, Plugins, Role, StandalonePlugin, inspect};
+use runner_host::{Loading, PluginConfig, PluginSource, Plugins, Role, StandalonePlugin, inspect};
 use runner_tls::ClientTls;
 use serde_json::{Value, json};
 
@@ -61,7 +61,7 @@ fn config(plugin: &str, settings: Value, grants: Value) -> PluginConfig {
 }
 
 async fn load(config: PluginConfig, world: &Arc<dyn CapabilityProvider>) -> Result<Plugins, Problem> {
-    let plugins = Plugins::load(vec![config], compiled_plugins(), world.clone(), Arc::new(NullSink));
+    let plugins = Plugins::load(vec![config], Loading::new(compiled_plugins(), world.clone(), Arc::new(NullSink)));
     plugins.ready().await.map(|()| plugins)
 }
 

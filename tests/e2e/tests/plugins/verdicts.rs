@@ -10,7 +10,7 @@ use runner_core::cluster::{ClusterError, Member, MemberId, MemberView, Reason, V
 use runner_core::event::NullSink;
 use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
 use runner_harness::{compiled_plugins, find_guest, guest};
-use runner_host::{PluginConfig, PluginSource, Plugins};
+use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde_json::{Value, json};
 
 /// Returns the examples: those that the set-up builds, and Go's if it was built.
@@ -24,7 +24,8 @@ fn examples() -> Vec<&'static str> {
 
 async fn load(name: &str, settings: Value) -> Result<Plugins, Problem> {
     let config = PluginConfig { settings, ..PluginConfig::new(PluginSource { path: guest(name), name: None }) };
-    let plugins = Plugins::load(vec![config], compiled_plugins(), Arc::new(NoCapabilities), Arc::new(NullSink));
+    let plugins =
+        Plugins::load(vec![config], Loading::new(compiled_plugins(), Arc::new(NoCapabilities), Arc::new(NullSink)));
     plugins.ready().await.map(|()| plugins)
 }
 

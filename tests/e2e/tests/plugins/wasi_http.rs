@@ -57,7 +57,7 @@ async fn call_with(config: PluginConfig, provider: Arc<dyn CapabilityProvider>) 
     let recorder = Arc::new(FileRecorder::start(&file, "a-run").unwrap());
     let log = Arc::new(Log::default());
     let loading = Loading { recorder: Some(recorder.clone()), ..Loading::new(compiled_plugins(), provider, log.clone()) };
-    let plugins = Plugins::load_with(vec![config], loading);
+    let plugins = Plugins::load(vec![config], loading);
     plugins.ready().await.unwrap();
     let result = plugins.check(&facts::view(), &facts::newcomer()).await.remove(0).result;
     assert_eq!(recorder.finish(SOON), None);
@@ -76,7 +76,8 @@ async fn assert_replays(component: &Path, recording: &Recording) {
 #[tokio::test]
 async fn the_import_needs_the_grant_for_http() {
     let log = Arc::new(Log::default());
-    let plugins = Plugins::load(vec![configure(json!({}), json!([]))], None, Arc::new(SystemProvider::default()), log);
+    let plugins =
+        Plugins::load(vec![configure(json!({}), json!([]))], Loading::new(None, Arc::new(SystemProvider::default()), log));
     let error = plugins.ready().await.unwrap_err();
     assert!(error.message.contains("not granted: wasi:http/outgoing-handler@0.2"), "{error:?}");
     assert!(error.hints[0].contains("for example: http: "), "{error:?}");

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use runner_config::kubeadm::{Documents, NodeKind};
+use runner_config::kubeadm::{NodeFile, NodeKind};
 use runner_harness::{Parts, Scratch};
 use serde_json::{Value, json};
 
@@ -143,7 +143,7 @@ fn what_kubeadm_accepts_is_accepted() {
             continue;
         }
         accepted += 1;
-        if let Err(diagnostic) = Documents::read(&file, NodeKind::Join) {
+        if let Err(diagnostic) = NodeFile::read(&file, NodeKind::Join, false) {
             let text = diagnostic.to_string();
             if !REASONS.iter().any(|(part, _)| text.contains(part)) {
                 refused.push(format!("{what}: {text}"));

@@ -43,21 +43,12 @@ enum Whose {
 }
 
 impl Documents {
-    /// Reads a kubeadm configuration file for a node that begins a cluster or joins one. If the file has documents for
-    /// both, only that node's is read, as by kubeadm.
+    /// Reads the content of a kubeadm configuration file for a node that begins a cluster or joins one. If the file has documents
+    /// for both, only that node's is read, as by kubeadm.
     ///
     /// # Errors
     ///
     /// Returns the first mistake in the file, with its place.
-    pub fn read(path: &Path, kind: NodeKind) -> Result<Self, Diagnostic> {
-        Self::of_bytes(path, &FORMAT.read(path)?, kind)
-    }
-
-    /// Like [`read`](Self::read), for content that the caller has already read from `path`.
-    ///
-    /// # Errors
-    ///
-    /// The same as [`read`](Self::read).
     pub fn of_bytes(path: &Path, bytes: &[u8], kind: NodeKind) -> Result<Self, Diagnostic> {
         Reader { file: path, notices: Vec::new(), lenient: false }.documents(bytes, kind)
     }

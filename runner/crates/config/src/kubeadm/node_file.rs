@@ -49,7 +49,7 @@ impl Discovery {
 }
 
 impl NodeFile {
-    /// Reads the file as [`Documents::read`] does. If `lenient`, a mistake that kubeadm ignores is only a notice.
+    /// Reads the file as [`Documents::of_bytes`] does. If `lenient`, a mistake that kubeadm ignores is only a notice.
     ///
     /// # Errors
     ///

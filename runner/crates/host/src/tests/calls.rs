@@ -57,8 +57,10 @@ async fn a_trap_is_a_fault_with_the_last_log_lines() {
 async fn an_endless_loop_ends_by_its_processor_time_and_others_go_on() {
     let (files, seen) = (Files::new(), Arc::new(Seen::default()));
     let limits = Limits { cpu: Duration::from_millis(200), wall: HOUR, ..Limits::default() };
-    let plugins =
-        Plugins::load(vec![within(files.component("loops", &plain(LOOP)), limits)], None, Arc::new(NoCapabilities), seen);
+    let plugins = Plugins::load(
+        vec![within(files.component("loops", &plain(LOOP)), limits)],
+        Loading::new(None, Arc::new(NoCapabilities), seen),
+    );
     plugins.ready().await.unwrap();
     // On this runtime's one thread, another task wants to run every millisecond.
     let turns = Arc::new(AtomicU32::new(0));
@@ -90,7 +92,7 @@ async fn what_a_run_does_beside_a_lone_plugin_goes_on() {
     let (files, seen) = (Files::new(), Arc::new(Seen::default()));
     let limits = Limits { cpu: Duration::from_millis(200), wall: HOUR, ..Limits::default() };
     let loops = within(files.component("loops", &plain(LOOP)), limits);
-    let plugins = Plugins::load(vec![loops], None, Arc::new(NoCapabilities), seen);
+    let plugins = Plugins::load(vec![loops], Loading::new(None, Arc::new(NoCapabilities), seen));
     plugins.ready().await.unwrap();
     // Not a task of its own, but another future of the task that asks the plugin, as the built-in checks are.
     let mut turns = 0;
@@ -117,7 +119,7 @@ async fn several_are_asked_side_by_side_and_one_that_fails_does_not_touch_the_ot
         files.component("traps", &plain("(unreachable)")),
         files.component("good", &plain("(call $ok)")),
     ];
-    let plugins = Plugins::load(configs, None, Arc::new(NoCapabilities), seen);
+    let plugins = Plugins::load(configs, Loading::new(None, Arc::new(NoCapabilities), seen));
     for _ in 0..3 {
         let kinds: Vec<_> = notify(&plugins).await.into_iter().map(|(result, _)| result.err().map(|f| f.kind)).collect();
         assert_eq!(kinds, [Some(FaultKind::Cpu), Some(FaultKind::Trap), None]);
@@ -146,7 +148,7 @@ async fn a_memory_of_64_bits_is_refused_when_it_is_loaded() {
     let (files, seen) = (Files::new(), Arc::new(Seen::default()));
     let module = "(memory $large i64 1)";
     let config = files.component("large", &notifier("", "", module, "(call $ok)"));
-    let error = Plugins::load(vec![config], None, Arc::new(NoCapabilities), seen).ready().await.unwrap_err();
+    let error = Plugins::load(vec![config], Loading::new(None, Arc::new(NoCapabilities), seen)).ready().await.unwrap_err();
     assert!(error.message.contains("memory64"), "{}", error.message);
 }
 
@@ -204,9 +206,7 @@ async fn each_call_has_a_fresh_instance() {
       (if (result i32) (i32.eq (global.get $calls) (i32.const 1)) (then (call $ok)) (else (call $err)))";
     let plugins = Plugins::load(
         vec![files.component("counts", &notifier("", "", module, body))],
-        None,
-        Arc::new(NoCapabilities),
-        seen,
+        Loading::new(None, Arc::new(NoCapabilities), seen),
     );
     for _ in 0..3 {
         notify(&plugins).await.remove(0).0.unwrap();
@@ -219,7 +219,7 @@ async fn notifiers_never_block_unless_told_so() {
     let quiet = files.component("quiet", &plain("(unreachable)"));
     let strict =
         PluginConfig { failure_policy: Some(FailurePolicy::Fail), ..files.component("strict", &plain("(unreachable)")) };
-    let plugins = Plugins::load(vec![quiet, strict], None, Arc::new(NoCapabilities), seen);
+    let plugins = Plugins::load(vec![quiet, strict], Loading::new(None, Arc::new(NoCapabilities), seen));
     let policies: Vec<_> = plugins.notify(&[]).await.into_iter().map(|a| a.failure_policy).collect();
     assert_eq!(policies, [FailurePolicy::Ignore, FailurePolicy::Fail]);
 }
@@ -228,8 +228,10 @@ async fn notifiers_never_block_unless_told_so() {
 async fn dropping_the_answer_ends_the_call() {
     let (files, seen) = (Files::new(), Arc::new(Seen::default()));
     let limits = Limits { cpu: HOUR, wall: HOUR, ..Limits::default() };
-    let plugins =
-        Plugins::load(vec![within(files.component("loops", &plain(LOOP)), limits)], None, Arc::new(NoCapabilities), seen);
+    let plugins = Plugins::load(
+        vec![within(files.component("loops", &plain(LOOP)), limits)],
+        Loading::new(None, Arc::new(NoCapabilities), seen),
+    );
     plugins.ready().await.unwrap();
     assert!(tokio::time::timeout(Duration::from_millis(50), notify(&plugins)).await.is_err());
     drop(plugins);

@@ -103,9 +103,7 @@ async fn plugins_work_with_and_without_a_usable_folder() {
         let seen = Arc::new(Seen::default());
         let plugins = Plugins::load(
             vec![files.component("p", &plain("(call $ok)"))],
-            Some(dir.clone()),
-            Arc::new(NoCapabilities),
-            seen.clone(),
+            Loading::new(Some(dir.clone()), Arc::new(NoCapabilities), seen.clone()),
         );
         notify(&plugins).await.remove(0).0.unwrap();
         assert_eq!(seen.notes().is_empty(), kept, "{:?}", seen.notes());
@@ -121,7 +119,7 @@ async fn compiled_code_that_was_tampered_with_is_refused_aloud_and_made_anew() {
     let load = async || {
         let seen = Arc::new(Seen::default());
         let config = vec![files.component("p", &plain("(call $ok)"))];
-        let plugins = Plugins::load(config, Some(cache.clone()), Arc::new(NoCapabilities), seen.clone());
+        let plugins = Plugins::load(config, Loading::new(Some(cache.clone()), Arc::new(NoCapabilities), seen.clone()));
         notify(&plugins).await.remove(0).0.unwrap();
         seen.notes().join("\n")
     };
@@ -147,7 +145,7 @@ async fn compiling_something_large_is_said_and_done_once() {
     for expected in [Some(large.len() as u64), None] {
         let seen = Arc::new(Seen::default());
         let cache = Some(folder.path().join("cache"));
-        let plugins = Plugins::load(vec![config.clone()], cache, Arc::new(NoCapabilities), seen.clone());
+        let plugins = Plugins::load(vec![config.clone()], Loading::new(cache, Arc::new(NoCapabilities), seen.clone()));
         plugins.ready().await.unwrap();
         let said = |event: &EventKind| match event {
             EventKind::PluginCompiling { bytes, .. } => Some(*bytes),

@@ -15,7 +15,10 @@ const LATER_IN: &str = r#"(import "host" "later" (func $later (result i64)))"#;
 async fn refusal(bytes: &[u8]) -> Problem {
     let files = Files::new();
     let config = PluginConfig::new(PluginSource { path: files.write("p.wasm", bytes), name: None });
-    Plugins::load(vec![config], None, Arc::new(NoCapabilities), Arc::new(Seen::default())).ready().await.unwrap_err()
+    Plugins::load(vec![config], Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())))
+        .ready()
+        .await
+        .unwrap_err()
 }
 
 fn good() -> String {
@@ -72,12 +75,18 @@ async fn all_bad_plugins_are_named_at_once() {
     let files = Files::new();
     let configs =
         vec![files.component("a", "(component)"), files.component("b", &good()), files.component("c", "(component)")];
-    let message =
-        Plugins::load(configs, None, Arc::new(NoCapabilities), Arc::new(Seen::default())).ready().await.unwrap_err().message;
+    let message = Plugins::load(configs, Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())))
+        .ready()
+        .await
+        .unwrap_err()
+        .message;
     assert!(message.contains("plugin `a` has none") && message.contains("plugin `c` has none"), "{message}");
     let twice = vec![files.component("b", &good()), files.component("b", &good())];
-    let message =
-        Plugins::load(twice, None, Arc::new(NoCapabilities), Arc::new(Seen::default())).ready().await.unwrap_err().message;
+    let message = Plugins::load(twice, Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())))
+        .ready()
+        .await
+        .unwrap_err()
+        .message;
     assert_eq!(message, "plugin `b` shares its name with another plugin");
 }
 
@@ -85,7 +94,7 @@ async fn all_bad_plugins_are_named_at_once() {
 async fn a_question_to_a_plugin_that_was_not_loaded_is_a_fault_of_that_one_alone() {
     let files = Files::new();
     let configs = vec![files.component("a", "(component)"), files.component("b", &good())];
-    let plugins = Plugins::load(configs, None, Arc::new(NoCapabilities), Arc::new(Seen::default()));
+    let plugins = Plugins::load(configs, Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())));
     let answers = plugins.notify(&[]).await;
     let named: Vec<_> =
         answers.iter().map(|a| (a.plugin.as_str(), a.result.as_ref().err().map(|fault| fault.kind))).collect();
@@ -96,7 +105,7 @@ async fn a_question_to_a_plugin_that_was_not_loaded_is_a_fault_of_that_one_alone
 async fn settings_must_be_an_object() {
     let files = Files::new();
     let config = PluginConfig { settings: serde_json::json!([1]), ..files.component("p", &good()) };
-    let message = Plugins::load(vec![config], None, Arc::new(NoCapabilities), Arc::new(Seen::default()))
+    let message = Plugins::load(vec![config], Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())))
         .ready()
         .await
         .unwrap_err()
@@ -158,7 +167,7 @@ async fn a_notifier_in_the_place_of_a_pinned_component_may_have_been_a_judge() {
     let notifier = PluginConfig { settings: serde_json::json!([1]), ..files.component("p", &good()) };
     for (digest, has_say) in [(None, false), (Some(format!("sha256:{}", "0".repeat(64))), true)] {
         let configs = vec![PluginConfig { digest, ..notifier.clone() }];
-        let plugins = Plugins::load(configs, None, Arc::new(NoCapabilities), Arc::new(Seen::default()));
+        let plugins = Plugins::load(configs, Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())));
         assert_eq!(plugins.list_unusable(runner_core::change::ChangeKind::Replace).await[0].has_say, has_say);
     }
 }

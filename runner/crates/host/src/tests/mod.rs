@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use tempfile::TempDir;
 
-use super::{Limits, PluginConfig, PluginSource, Plugins};
+use super::{Limits, Loading, PluginConfig, PluginSource, Plugins};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::Problem;
 use runner_core::event::{Event, EventKind, EventSink, Usage};
@@ -84,7 +84,7 @@ async fn notify(plugins: &Plugins) -> Vec<(Result<(), PluginFault>, Usage)> {
 
 /// Loads one plugin and sends it one event.
 async fn call(config: PluginConfig, sink: &Arc<Seen>) -> (Result<(), PluginFault>, Usage) {
-    let plugins = Plugins::load(vec![config], None, Arc::new(NoCapabilities), sink.clone());
+    let plugins = Plugins::load(vec![config], Loading::new(None, Arc::new(NoCapabilities), sink.clone()));
     plugins.ready().await.unwrap();
     notify(&plugins).await.remove(0)
 }

@@ -31,7 +31,7 @@ async fn more_calls_than_the_pool_has_room_for_wait_for_it() {
     let body = "(local $n i32) (loop $again (local.set $n (i32.add (local.get $n) (i32.const 1)))
         (br_if $again (i32.lt_u (local.get $n) (i32.const 5000000)))) (call $ok)";
     let configs = vec![files.component("one", &plain(body)), files.component("two", &plain(body))];
-    let plugins = Plugins::load(configs, None, Arc::new(NoCapabilities), Arc::<Seen>::default());
+    let plugins = Plugins::load(configs, Loading::new(None, Arc::new(NoCapabilities), Arc::<Seen>::default()));
     plugins.ready().await.unwrap();
     let answers = join_all((0..50).map(|_| notify(&plugins))).await.concat();
     assert_eq!(answers.len(), 100);

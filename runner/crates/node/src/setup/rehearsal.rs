@@ -115,7 +115,7 @@ impl RunConfig {
             now: Some(rehearsal.at),
             ..loading
         };
-        let all = Plugins::load_with(configs, loading).with_settings(self.make_settings());
+        let all = Plugins::load(configs, loading).with_settings(self.make_settings());
         let of_promotion = all.list_unusable(ChangeKind::Promote).await;
         for (plugin, same) in all.list_unusable(ChangeKind::Replace).await.into_iter().zip(of_promotion) {
             if plugin.has_say || same.has_say { &mut rehearsal.unusable } else { &mut rehearsal.left_out }

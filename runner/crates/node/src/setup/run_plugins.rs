@@ -27,7 +27,7 @@ impl RunConfig {
     /// Starts to load the plugins.
     pub fn load_plugins(&self, place: PluginPlace, program: &Distribution) -> Result<Plugins, Failure> {
         let (configs, loading) = self.prepare_loading(place, program)?;
-        Ok(Plugins::load_with(configs, loading).with_settings(self.make_settings()))
+        Ok(Plugins::load(configs, loading).with_settings(self.make_settings()))
     }
 
     /// Loads the plugins. Fails if one that has a say in this change cannot be used.

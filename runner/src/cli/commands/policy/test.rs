@@ -9,7 +9,7 @@ use runner_core::event::NullSink;
 use runner_core::pipeline::{Failure, PolicyEngine};
 use runner_devkit::scenario;
 use runner_devkit::scenario::{PolicyPlugin, Report, Scenario, Subject};
-use runner_host::{PluginConfig, Plugins, StandalonePlugin};
+use runner_host::{Loading, PluginConfig, Plugins, StandalonePlugin};
 use runner_node::defaults::Defaults;
 use runner_node::policy::chosen_plugin::ChosenPlugin;
 
@@ -73,7 +73,7 @@ async fn load_plugins(chosen: Vec<ChosenPlugin>, defaults: &Defaults) -> Result<
         chosen.iter().map(|plugin| plugin.config(&defaults.distribution)).collect::<Result<_, _>>()?;
     // What a run refuses at load is refused here in the same words: digests, grants, settings. The nodes' secrets and
     // certificates need not exist on this machine.
-    let loaded = Plugins::load(configs.clone(), cache.clone(), Arc::new(NoCapabilities), Arc::new(NullSink));
+    let loaded = Plugins::load(configs.clone(), Loading::new(cache.clone(), Arc::new(NoCapabilities), Arc::new(NullSink)));
     loaded.ready().await.map_err(Failure::bad_input)?;
     super::refuse_mistakes(&loaded).await?;
     drop(loaded);
