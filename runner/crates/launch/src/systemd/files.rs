@@ -126,7 +126,8 @@ fn ours(path: &Path) -> Result<Option<SystemTime>, Problem> {
     }
 }
 
-/// Writes a file with this mode, whatever the umask.
+/// Writes a file with this mode, whatever the umask. Unlike in `whole_file`, the draft has a fixed name, so that the next run
+/// removes the draft of a killed one.
 fn place(path: &Path, text: &str, mode: u32) -> Result<(), Problem> {
     let cannot = |e: std::io::Error| refuse(format!("cannot write {}: {e}", path.display()), &[]);
     let mut name = std::ffi::OsString::from(".");
