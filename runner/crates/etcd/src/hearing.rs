@@ -10,8 +10,8 @@ use parking_lot::Mutex;
 use runner_core::cluster::{MemberId, Result};
 use tokio::time::{Instant, sleep};
 
-use super::links::{RECEIVED_BYTES, read_received, sum};
-use super::metrics::{connection, explain_missing_page, page};
+use super::metrics::{RECEIVED_BYTES, connection, explain_missing_page, page};
+use super::samples::Samples;
 
 /// The pause between two readings: two heartbeats with etcd's defaults.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -87,15 +87,19 @@ async fn listen(http: &reqwest::Client, url: &str, other: MemberId, is_question:
 
 impl Reading {
     fn parse(page: &str, other: MemberId) -> Self {
-        let count = |name| sum(page, name) as u64;
-        let leadership = (count("process_start_time_seconds "), count("etcd_server_leader_changes_seen_total "));
+        let (start_time, leader_changes) = ("process_start_time_seconds", "etcd_server_leader_changes_seen_total");
+        let is_leader = "etcd_server_is_leader";
+        let samples = Samples::parse(page, &[RECEIVED_BYTES, start_time, leader_changes, is_leader]);
+        let count = |name| samples.sum(name).unwrap_or_default() as u64;
+        let count_received = |from| samples.sum_for(RECEIVED_BYTES, "From", from).unwrap_or_default() as u64;
+        let leadership = (count(start_time), count(leader_changes));
         Self {
             at: Instant::now(),
             is_known: connection(page, other).is_some(),
-            from_member: read_received(page, other),
+            from_member: count_received(other),
             // The keep-alive messages of connections have the sender 0.
-            from_all: count(RECEIVED_BYTES).saturating_sub(read_received(page, MemberId(0))),
-            leadership: (count("etcd_server_is_leader ") > 0).then_some(leadership),
+            from_all: count(RECEIVED_BYTES).saturating_sub(count_received(MemberId(0))),
+            leadership: (count(is_leader) > 0).then_some(leadership),
         }
     }
 }

@@ -47,6 +47,7 @@ mod policy_keys;
 mod proxy;
 mod read;
 mod recovery;
+mod samples;
 mod series;
 mod silence;
 mod snapshot;

@@ -12,10 +12,11 @@ use tokio::net::lookup_host;
 use tokio::time::timeout;
 
 use super::CONNECT_TIMEOUT;
-use super::metrics::{page, sample};
+use super::metrics::{RECEIVED_BYTES, page};
+use super::samples::Samples;
 use runner_core::cluster::{Member, MemberId, MemberList};
 
-pub(super) const RECEIVED_BYTES: &str = "etcd_network_peer_received_bytes_total";
+const ROUND_TRIPS: &str = "etcd_network_peer_round_trip_time_seconds_sum";
 
 /// Whether the voter at this URL is known to have connected to the learner's peer port. The
 /// learner's own machine shows that at once, and the voter's probes from 5 s after the add on.
@@ -27,8 +28,8 @@ pub(super) async fn has_dialled(http: &reqwest::Client, url: &str, voter: &Membe
     if select(&table, TcpState::Established).any(|(local, remote)| targets.contains(&local) && is_from_voter(remote)) {
         return true;
     }
-    let round_trips = format!("etcd_network_peer_round_trip_time_seconds_sum{{To=\"{}\"", learner.id);
-    page(http, url).await.is_ok_and(|page| sum(&page, &round_trips) > 0.0)
+    let Ok(page) = page(http, url).await else { return false };
+    Samples::parse(&page, &[ROUND_TRIPS]).sum_for(ROUND_TRIPS, "To", learner.id).unwrap_or_default() > 0.0
 }
 
 /// Whether the learner listens on this machine, and every connection to its peer port comes from another address than the
@@ -53,12 +54,7 @@ pub(super) async fn lacks_connection_from(voter: &Member, learner: &Member, list
 
 /// Reads the bytes that were received from this member.
 pub(super) fn read_received(page: &str, from: MemberId) -> u64 {
-    sum(page, &format!("{RECEIVED_BYTES}{{From=\"{from}\"")) as u64
-}
-
-/// Adds up the samples whose lines begin with this text.
-pub(super) fn sum(page: &str, prefix: &str) -> f64 {
-    page.lines().filter(|line| line.starts_with(prefix)).filter_map(sample).map(|(_, value)| value).sum()
+    Samples::parse(page, &[RECEIVED_BYTES]).sum_for(RECEIVED_BYTES, "From", from).unwrap_or_default() as u64
 }
 
 async fn resolve(urls: &[String]) -> Vec<SocketAddr> {

@@ -2,6 +2,20 @@
 
 use runner_core::cluster::{ClusterError, MemberId, MemberMetrics, Reason, Result};
 
+use super::samples::{SERVER_ID, Samples};
+
+pub(super) const RECEIVED_BYTES: &str = "etcd_network_peer_received_bytes_total";
+const ACTIVE_PEERS: &str = "etcd_network_active_peers";
+const APPLIED: &str = "etcd_server_proposals_applied_total";
+const COMMITTED: &str = "etcd_server_proposals_committed_total";
+const HAS_LEADER: &str = "etcd_server_has_leader";
+const KEYS: &str = "etcd_debugging_mvcc_keys_total";
+const PENDING: &str = "etcd_server_proposals_pending";
+const QUOTA: &str = "etcd_server_quota_backend_bytes";
+const SNAPSHOTS_APPLYING: &str = "etcd_server_snapshot_apply_in_progress_total";
+const SNAPSHOTS_ARRIVING: &str = "etcd_network_snapshot_receive_inflights_total";
+const SNAPSHOTS_RECEIVED: &str = "etcd_network_snapshot_receive_success";
+
 /// The largest page that is read. etcd's metrics pages have some 100 to 300 kB.
 const MAX_PAGE: usize = 8 << 20;
 
@@ -24,15 +38,12 @@ pub(super) fn explain_missing_page(error: ClusterError) -> ClusterError {
 /// Returns the quota of the member at this URL, or `None` if it does not say.
 pub(super) async fn quota(http: &reqwest::Client, url: &str) -> Option<i64> {
     let page = page(http, url).await.ok()?;
-    let line = page.lines().find(|line| line.starts_with("etcd_server_quota_backend_bytes "))?;
-    sample(line).map(|(_, bytes)| bytes as i64).filter(|bytes| *bytes != 0)
+    Samples::parse(&page, &[QUOTA]).sum(QUOTA).map(|bytes| bytes as i64).filter(|bytes| *bytes != 0)
 }
 
 /// Reads whether there is an active connection to this member.
 pub(super) fn connection(page: &str, other: MemberId) -> Option<bool> {
-    let label = format!("Remote=\"{other}\"");
-    let of = |line: &&str| line.starts_with("etcd_network_active_peers{") && line.contains(&label);
-    page.lines().find(of).and_then(sample).map(|(_, active)| active > 0.0)
+    Samples::parse(page, &[ACTIVE_PEERS]).sum_for(ACTIVE_PEERS, "Remote", other).map(|active| active > 0.0)
 }
 
 pub(super) async fn page(http: &reqwest::Client, url: &str) -> Result<String> {
@@ -66,40 +77,34 @@ pub(super) async fn read_page(http: &reqwest::Client, page: &str, url: &str) -> 
     Ok(String::from_utf8_lossy(&body).into_owned())
 }
 
-/// Reads the Prometheus text format, as far as needed: `name value` and `name{labels} value`.
 fn parse(page: &str) -> MemberMetrics {
-    let mut found = MemberMetrics::default();
-    let mut in_flight: Option<f64> = None;
-    for line in page.lines().filter(|line| line.starts_with("etcd_")) {
-        let Some((name, value)) = sample(line) else { continue };
-        match name {
-            "etcd_server_id" => found.member = line.split('"').nth(1).and_then(|id| id.parse().ok()),
-            "etcd_server_proposals_applied_total" => found.applied_index = Some(whole(value)),
-            "etcd_server_proposals_committed_total" => found.committed_index = Some(whole(value)),
-            "etcd_network_peer_received_bytes_total" => {
-                found.received_bytes = Some(found.received_bytes.unwrap_or(0).saturating_add(whole(value)));
-            }
-            "etcd_server_proposals_pending" => found.proposals_pending = Some(whole(value)),
-            "etcd_debugging_mvcc_keys_total" => found.keys = Some(whole(value)),
-            "etcd_server_has_leader" => found.has_leader = Some(value > 0.0),
-            "etcd_network_snapshot_receive_success" => {
-                found.snapshots_received = Some(found.snapshots_received.unwrap_or(0).saturating_add(whole(value)));
-            }
-            "etcd_network_snapshot_receive_inflights_total" | "etcd_server_snapshot_apply_in_progress_total" => {
-                in_flight = Some(in_flight.unwrap_or(0.0) + value);
-            }
-            _ => {}
-        }
+    let names = [
+        SERVER_ID,
+        APPLIED,
+        COMMITTED,
+        RECEIVED_BYTES,
+        PENDING,
+        KEYS,
+        HAS_LEADER,
+        SNAPSHOTS_RECEIVED,
+        SNAPSHOTS_ARRIVING,
+        SNAPSHOTS_APPLYING,
+    ];
+    let samples = Samples::parse(page, &names);
+    let count = |name| samples.sum(name).map(whole);
+    // `None` is less than every count.
+    let snapshots_in_flight = count(SNAPSHOTS_ARRIVING).max(count(SNAPSHOTS_APPLYING));
+    MemberMetrics {
+        member: samples.find_member(),
+        applied_index: count(APPLIED),
+        committed_index: count(COMMITTED),
+        received_bytes: count(RECEIVED_BYTES),
+        snapshot_in_flight: snapshots_in_flight.map(|count| count > 0),
+        snapshots_received: count(SNAPSHOTS_RECEIVED),
+        proposals_pending: count(PENDING),
+        has_leader: count(HAS_LEADER).map(|count| count > 0),
+        keys: count(KEYS),
     }
-    found.snapshot_in_flight = in_flight.map(|n| n > 0.0);
-    found
-}
-
-/// One sample line's metric and value. Label values of the metrics read here hold no spaces (they are member ids).
-pub(super) fn sample(line: &str) -> Option<(&str, f64)> {
-    let (series, value) = line.rsplit_once(' ')?;
-    let name = series.split_once('{').map_or(series, |(name, _)| name);
-    Some((name, value.parse().ok().filter(|v: &f64| v.is_finite())?))
 }
 
 /// Counters are printed as floats (`1.234e+06`); these are never negative.

@@ -1,43 +1,41 @@
 //! Reads any series from a metrics page in Prometheus' text format.
 
-use std::collections::BTreeMap;
-
+use prometheus_parse::Labels;
 use runner_core::metrics::{Reading, Scrape, Series};
 
-/// One line of the page.
-struct Line<'a> {
-    /// What follows the wanted name in the line's name, such as `_bucket`.
-    suffix: &'a str,
-    labels: BTreeMap<&'a str, String>,
-    value: f64,
-}
+use super::samples::{SERVER_ID, Samples};
 
 /// Finds these series, and the member whose page this is.
 pub(super) fn read(page: &str, wanted: &[Series]) -> Scrape {
-    let member = list_lines(page, "etcd_server_id").find_map(|line| line.labels.get("server_id")?.parse().ok());
-    let readings = wanted.iter().filter_map(|series| Some((series.clone(), read_series(page, series)?))).collect();
-    Scrape { member, readings }
+    let names: Vec<&str> = wanted.iter().map(|series| series.name.as_str()).chain([SERVER_ID]).collect();
+    let samples = Samples::parse(page, &names);
+    let readings = wanted.iter().filter_map(|series| Some((series.clone(), read_series(page, &samples, series)?)));
+    Scrape { member: samples.find_member(), readings: readings.collect() }
 }
 
-/// Returns `None` if no line matches, or if the sum is not a finite number.
-fn read_series(page: &str, series: &Series) -> Option<Reading> {
-    let declaration = format!("# TYPE {} ", series.name);
+/// Returns `None` if no sample matches, or if a sum is not a finite number.
+fn read_series(page: &str, samples: &Samples, series: &Series) -> Option<Reading> {
+    let name = &series.name;
+    let declaration = format!("# TYPE {name} ");
     let kind = page.lines().find_map(|line| line.strip_prefix(&declaration));
-    let value_suffix = if matches!(kind, Some("histogram" | "summary")) { "_count" } else { "" };
-    let has_labels = |line: &Line<'_>| series.labels.iter().all(|(key, value)| line.labels.get(key.as_str()) == Some(value));
+    let is_chosen = |labels: &Labels| series.labels.iter().all(|(key, value)| labels.get(key) == Some(value.as_str()));
 
-    let (mut value, mut buckets) = (None, Vec::new());
-    for line in list_lines(page, &series.name).filter(has_labels) {
-        if line.suffix == value_suffix {
-            *value.get_or_insert(0.0) += line.value;
-        } else if line.suffix == "_bucket" && kind == Some("histogram") {
-            add_bucket(&mut buckets, line.labels.get("le")?.parse().ok()?, line.value);
+    let value = match kind {
+        Some("histogram" | "summary") => samples.sum_where(&format!("{name}_count"), is_chosen)?,
+        _ => samples.sum_where(name, is_chosen)?,
+    };
+    let mut buckets = Vec::new();
+    if kind == Some("histogram") {
+        let bucket_name = format!("{name}_bucket");
+        for (labels, count) in samples.list(&bucket_name).filter(|(labels, _)| is_chosen(labels)) {
+            add_bucket(&mut buckets, labels.get("le")?.parse().ok()?, count);
         }
     }
-    let value: f64 = value?;
-    let is_finite = value.is_finite() && buckets.iter().all(|(_, count)| count.is_finite());
+    if buckets.iter().any(|(_, count)| !count.is_finite()) {
+        return None;
+    }
     // The `_sum` and the `_count` of a histogram have no declaration of their own.
-    is_finite.then_some(Reading { value, is_cumulative: !matches!(kind, Some("gauge" | "untyped")), buckets })
+    Some(Reading { value, is_cumulative: !matches!(kind, Some("gauge" | "untyped")), buckets })
 }
 
 fn add_bucket(buckets: &mut Vec<(f64, f64)>, bound: f64, count: f64) {
@@ -47,38 +45,6 @@ fn add_bucket(buckets: &mut Vec<(f64, f64)>, bound: f64, count: f64) {
     match buckets.binary_search_by(|(known, _)| known.total_cmp(&bound)) {
         Ok(index) => buckets[index].1 += count,
         Err(index) => buckets.insert(index, (bound, count)),
-    }
-}
-
-/// Lists the lines whose name begins with this one.
-fn list_lines<'a>(page: &'a str, name: &'a str) -> impl Iterator<Item = Line<'a>> {
-    page.lines().filter_map(move |line| {
-        let rest = line.strip_prefix(name)?;
-        let (suffix, rest) = rest.split_at(rest.find(['{', ' '])?);
-        let (labels, rest) = rest.strip_prefix('{').map_or(Some((BTreeMap::new(), rest)), parse_labels)?;
-        Some(Line { suffix, labels, value: rest.split_whitespace().next()?.parse().ok()? })
-    })
-}
-
-/// Parses what follows a `{`. Also returns what follows the `}`.
-fn parse_labels(mut rest: &str) -> Option<(BTreeMap<&str, String>, &str)> {
-    let mut labels = BTreeMap::new();
-    loop {
-        rest = rest.trim_start_matches(',');
-        if let Some(end) = rest.strip_prefix('}') {
-            return Some((labels, end));
-        }
-        let (key, quoted) = rest.split_once("=\"")?;
-        let (mut characters, mut value) = (quoted.chars(), String::new());
-        loop {
-            match characters.next()? {
-                '"' => break,
-                '\\' => value.push(characters.next().map(|escaped| if escaped == 'n' { '\n' } else { escaped })?),
-                other => value.push(other),
-            }
-        }
-        labels.insert(key, value);
-        rest = characters.as_str();
     }
 }
 
