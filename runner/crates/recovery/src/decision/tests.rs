@@ -1,4 +1,4 @@
-//! Pins the words of each refusal. The simulation tests when each is given.
+//! Pins the words of each refusal, and tables when a snapshot may be restored. The simulation tests the other cases.
 
 use std::time::Duration;
 
@@ -43,8 +43,12 @@ fn wake(survivor: &mut Survivor, has_quorum: Fact, revision: u64) {
     (survivor.shares_log, survivor.position) = (Fact::Yes, make_position(revision));
 }
 
-/// Returns the refusal for m2, of five voters that are all silent before `change`.
 fn refuse_after(change: impl FnOnce(&mut Situation, &mut Request)) -> String {
+    decide_after(change).expect("a refusal").to_string()
+}
+
+/// Returns the refusal for m2, of five voters that are all silent before `change`.
+fn decide_after(change: impl FnOnce(&mut Situation, &mut Request)) -> Option<Failure> {
     let own = Survivor { position: make_position(20), ..make_survivor(2) };
     let others = Vec::from([1, 3, 4, 5].map(make_survivor));
     let members = [&own].into_iter().chain(&others).map(|survivor| survivor.member.clone()).collect();
@@ -64,7 +68,7 @@ fn refuse_after(change: impl FnOnce(&mut Situation, &mut Request)) -> String {
     let mut request = Request::default();
     change(&mut situation, &mut request);
     let case = Case { situation: &situation, request: &request };
-    case.check_is_possible().err().or_else(|| case.find_risks(true)).expect("a refusal").to_string()
+    case.check_is_possible().err().or_else(|| case.find_risks(true))
 }
 
 fn use_snapshot(situation: &mut Situation, request: &mut Request) {
@@ -79,6 +83,54 @@ fn add_stranger(situation: &mut Situation, request: &mut Request, change: impl F
     stranger.shares_log = Fact::No;
     situation.source.members = vec![stranger.member.clone()];
     situation.others.push(stranger);
+}
+
+/// The node has lost its disk and has bootstrapped another cluster, while the snapshot's cluster works at m1.
+fn bootstrap_again(situation: &mut Situation, request: &mut Request) {
+    use_snapshot(situation, request);
+    situation.own.member.id = MemberId(8);
+    wake(&mut situation.own, Fact::Yes, 1);
+    for other in &mut situation.others {
+        other.is_listed = false;
+    }
+    let working = &mut situation.others[0];
+    wake(working, Fact::Yes, 30);
+    (working.shares_log, working.reported_members) = (Fact::No, Vec::from([1, 2, 3, 4, 5].map(MemberId)));
+}
+
+#[test]
+fn a_snapshot_is_compared_by_revision_and_only_with_its_own_clusters_data() {
+    // A restore gives the member another id, and begins its log again.
+    let restored = Member { id: MemberId(8), ..make_survivor(2).member };
+    let stranger = make_survivor(9).member;
+    // The node's own data is at entry 30 and revision 20.
+    for (name, member, index, revision, expected) in [
+        ("newer, with a shorter log", &restored, 5, 25, None),
+        ("older, with a longer log", &restored, 90, 10, Some(Code::NewerDataElsewhere)),
+        ("of another cluster, with a higher revision", &stranger, 60, 50, Some(Code::NewerDataElsewhere)),
+    ] {
+        let refusal = decide_after(|situation, request| {
+            use_snapshot(situation, request);
+            situation.source.members = vec![member.clone()];
+            situation.source.position = Position { index: Some(index), ..make_position(revision) };
+        });
+        assert_eq!(refusal.map(|refusal| refusal.code()), expected.map(Some), "{name}");
+    }
+}
+
+#[test]
+fn no_flag_restores_beside_the_snapshots_own_members_after_the_node_has_bootstrapped_again() {
+    for (ignores_newer, ignores_member, is_copy) in [(false, false, false), (true, true, false), (true, false, true)] {
+        let refusal = decide_after(|situation, request| {
+            bootstrap_again(situation, request);
+            (request.ignores_newer, request.is_copy, situation.is_copy) = (ignores_newer, is_copy, is_copy);
+            if ignores_member {
+                request.ignored_members.push("m1".to_owned());
+            }
+        });
+        let code = refusal.and_then(|refusal| refusal.code());
+        assert_eq!(code, Some(Code::ClusterHasQuorum), "{ignores_newer} {ignores_member} {is_copy}");
+    }
 }
 
 #[test]
@@ -114,6 +166,7 @@ fn the_words_for_a_cluster_that_works_are_pinned() {
             situation.others[..2].iter_mut().for_each(|other| wake(other, Fact::Unknown, 20));
         }),
         refuse_after(|situation, _| situation.others[0].presence = Presence::Recovering),
+        refuse_after(bootstrap_again),
     ];
     insta::assert_snapshot!(refusals.join("\n\n"), @r"
     m2 (http://m2:2379) has a quorum: a recovery would make a second cluster [cluster-has-quorum]
@@ -165,6 +218,10 @@ fn the_words_for_a_cluster_that_works_are_pinned() {
 
     a recovery is under way on the node of m1 [recovery-under-way]
     hint: wait for it, and follow the steps that it prints
+
+    m1 (http://m1:2379) has a quorum: a recovery would make a second cluster [cluster-has-quorum]
+    hint: `runner status --endpoints http://m1:2379` shows that cluster; to give it a voter for a lost one, use `runner replace MEMBER` on a new node
+    hint: to go back to the snapshot all the same, first stop etcd on every other node: `systemctl disable --now etcd.service`, or with kubeadm `mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/`. Leave this node as it is, and run the same command again with --ignore-newer
     ");
 }
 

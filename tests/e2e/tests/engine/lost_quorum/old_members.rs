@@ -143,23 +143,6 @@ async fn a_repeated_restore_does_not_take_an_empty_cluster_for_its_result() {
 }
 
 #[tokio::test]
-#[ignore = "cargo xtask test --full"]
-async fn no_flag_restores_beside_the_snapshots_own_members_after_a_node_was_founded_again() {
-    let scratch = Scratch::new();
-    let [a, b, _c] = found(&scratch, ["a", "b", "c"]).await;
-    let snapshot = save_snapshot(&scratch, &b, "snapshot.db").await;
-    kill(&a).await;
-    fs::remove_dir_all(a.data_dir.parent().unwrap()).unwrap();
-    run(a.init(), &[]).await.expect_code(0);
-    write_keys(&b, "later", 1).await;
-
-    for flags in [&[][..], &["--ignore-newer", "--ignore-member=b", "--ignore-member=c"], &["--ignore-newer", "--copy"]] {
-        let refused = restore(&a, &snapshot, flags).await.expect_refusal(Code::ClusterHasQuorum);
-        assert!(refused.suggests("replace") && !refused.stderr.contains("add --ignore-member"), "{refused:?}");
-    }
-}
-
-#[tokio::test]
 async fn a_password_among_the_arguments_is_neither_printed_nor_stored() {
     let scratch = Scratch::new();
     let [a, b] = found(&scratch, ["a", "b"]).await;

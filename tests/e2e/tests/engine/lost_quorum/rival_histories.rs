@@ -51,18 +51,6 @@ async fn a_bumped_snapshot_hides_no_write_and_two_recovered_clusters_are_seen() 
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
-async fn another_clusters_snapshot_with_a_higher_revision_needs_a_flag() {
-    let scratch = Scratch::new();
-    let ([own], [other]) = (found(&scratch, ["own"]).await, found(&scratch, ["other"]).await);
-    write_keys(&own, "own", 1).await;
-    write_keys(&other, "other", 10).await;
-    let snapshot = save_snapshot(&scratch, &other, "snapshot.db").await;
-    kill(&other).await;
-    restore(&own, &snapshot, &[]).await.expect_refusal(Code::NewerDataElsewhere);
-}
-
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
 async fn a_survivor_that_has_missed_a_join_hides_no_write_of_the_late_member() {
     let scratch = Scratch::new();
     let [a, b, c, stale] = found(&scratch, ["a", "b", "c", "stale"]).await;

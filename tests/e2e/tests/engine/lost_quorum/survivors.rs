@@ -198,28 +198,6 @@ async fn a_standby_that_names_its_dead_leader_is_no_quorum() {
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
-async fn a_snapshot_from_after_a_restore_is_newer_than_a_longer_log_from_before() {
-    let scratch = Scratch::new();
-    let [a, b] = found(&scratch, ["a", "b"]).await;
-    write_keys(&a, "before", 40).await;
-    let first = save_snapshot(&scratch, &a, "first.db").await;
-    for node in [&a, &b] {
-        end(&node.data_dir, Signal::TERM).await.unwrap();
-    }
-    restore(&a, &first, &["--ignore-newer"]).await.expect_code(0);
-    write_keys(&a, "later", 10).await;
-    let (keys, revision) = read_all(&a).await;
-    let second = save_snapshot(&scratch, &a, "second.db").await;
-    end(&a.data_dir, Signal::TERM).await.unwrap();
-
-    let refused = restore(&a, &first, &[]).await.expect_refusal(Code::NewerDataElsewhere);
-    assert!(refused.stderr.contains(&format!("revision {revision} ")), "{refused:?}");
-    restore(&b, &second, &[]).await.expect_code(0);
-    assert_eq!(read_all(&b).await.0, keys);
-}
-
-#[tokio::test]
-#[ignore = "cargo xtask test --full"]
 async fn of_two_restores_at_once_exactly_one_proceeds() {
     let scratch = Scratch::new();
     let [a, b] = found(&scratch, ["a", "b"]).await;
