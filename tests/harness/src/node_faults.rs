@@ -121,7 +121,9 @@ fn trace(command: &Command, fault: NodeFault, number: usize) -> Struck {
                 }
             }
         }
-        let _ = ptrace::syscall(thread, signal);
+        // Stopping at each call is slow, and has no use after the fault.
+        let is_done = call.is_some() && failing.is_empty();
+        let _ = if is_done { ptrace::cont(thread, signal) } else { ptrace::syscall(thread, signal) };
     };
     Struck { call, code, stderr: fs::read_to_string(stderr).unwrap() }
 }
