@@ -31,7 +31,7 @@ pub(crate) struct LimitArgs {
     /// Time to wait until another node's learner is promoted or removed [default: 5m]
     #[arg(long, value_name = "TIME")]
     learner_timeout: Option<HumanDuration>,
-    /// Time for the started member to appear in the member list, in addition to the time for loading a copy
+    /// Time for the started member to appear in the member list
     /// [default: 2m, or 30m with --launcher external]
     #[arg(long, value_name = "TIME")]
     start_timeout: Option<HumanDuration>,

@@ -228,8 +228,8 @@ pub struct Timeouts {
     /// The time to wait until etcd accepts the new member. Default: `1m`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub add: Option<HumanDuration>,
-    /// The time to wait until the started member appears in the member list, in addition to the time for loading a
-    /// copy. Default: `2m`, or `30m` if runner does not start the member itself.
+    /// The time to wait until the started member appears in the member list.
+    /// Default: `2m`, or `30m` if runner does not start the member itself.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start: Option<HumanDuration>,
     /// The time without any progress after which the join gives up on the learner. Default: `1m`.
