@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use crate::text_value::deserialize_from_text;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{self, Deserializer, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
+use serde_json::Value;
 
 /// A duration: numbers with units, for example `500ms`, `1.5s`, `1h30m`. Units are `ms`, `s`, `m`, `h` and `d`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, JsonSchema, derive_more::Display)]
@@ -42,7 +42,7 @@ impl std::str::FromStr for HumanDuration {
                 "m" => 60.0,
                 "h" => 3600.0,
                 "d" => 86400.0,
-                "" => return Err(format!("{text:?} has a number without a unit; {HOW}")),
+                "" if tail.is_empty() => return Err(format!("{text:?} has a number without a unit; {HOW}")),
                 _ => return Err(format!("{text:?} is not a duration; {HOW}")),
             };
             let number: f64 = number.parse().map_err(|_| format!("{text:?} is not a duration; {HOW}"))?;
@@ -76,7 +76,16 @@ impl std::str::FromStr for Quantity {
     }
 }
 
-deserialize_from_text!(HumanDuration);
+impl<'de> Deserialize<'de> for HumanDuration {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = match Value::deserialize(deserializer)? {
+            // Quotes would not help, so the error must name the missing unit.
+            Value::Number(number) => number.to_string(),
+            other => String::deserialize(other).map_err(de::Error::custom)?,
+        };
+        text.parse().map_err(de::Error::custom)
+    }
+}
 
 impl Serialize for HumanDuration {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -143,6 +152,7 @@ mod tests {
         assert_eq!(ms("2d 1s"), Ok(172_801_000));
         assert_eq!(ms("0s"), Ok(0));
         insta::assert_snapshot!(ms("90").unwrap_err(), @r#""90" has a number without a unit; write a duration such as `500ms`, `90s` or `1h30m`"#);
+        insta::assert_snapshot!(ms("1 min").unwrap_err(), @r#""1 min" is not a duration; write a duration such as `500ms`, `90s` or `1h30m`"#);
         insta::assert_snapshot!(ms("soon").unwrap_err(), @r#""soon" is not a duration; write a duration such as `500ms`, `90s` or `1h30m`"#);
         insta::assert_snapshot!(ms("999999999999999999h").unwrap_err(), @r#""999999999999999999h" is longer than a year"#);
         for bad in ["", " ", "-1s", "1.2.3s", ".s", "1y", "1s-", "µ"] {

@@ -82,10 +82,7 @@ fn wrong_values() {
     says!(plugin("grants: {http: {}}"), @"policy.yaml:9:20: spec.plugins[1].grants.http: expected a list, found a mapping");
     says!(plugin("grants: {http: [{hosts: [a], ports: [99999]}]}"), @"policy.yaml:9:42: spec.plugins[1].grants.http[0].ports[0]: expected a whole number from 0 to 65535, found `99999`");
     says!(plugin("grants: {http: [{hosts: [a], privateNetworks: [10.0.0.0/99]}]}"), @"policy.yaml:9:52: spec.plugins[1].grants.http[0].privateNetworks[0]: invalid IP address syntax");
-    says!(plugin("limits: {cpu: 5}"), @r"
-    policy.yaml:9:19: spec.plugins[1].limits.cpu: expected a string, found `5`
-    hint: put it in quotes
-    ");
+    says!(plugin("limits: {cpu: 5}"), @r#"policy.yaml:9:19: spec.plugins[1].limits.cpu: "5" has a number without a unit; write a duration such as `500ms`, `90s` or `1h30m`"#);
     says!(plugin("limits: [1s]"), @"policy.yaml:9:13: spec.plugins[1].limits: expected a mapping, found a list");
     says!(plugin("limits: {cpu: fast}"), @r#"policy.yaml:9:19: spec.plugins[1].limits.cpu: "fast" is not a duration; write a duration such as `500ms`, `90s` or `1h30m`"#);
     says!(plugin("limits: {memory: 128MB}"), @r#"policy.yaml:9:22: spec.plugins[1].limits.memory: "128MB" is not an amount of bytes; write it as `128Mi`, `64Ki` or a number"#);
