@@ -1,4 +1,4 @@
-//! Pins the words of each refusal, and tables when a snapshot may be restored. The simulation tests the other cases.
+//! Pins the words of each refusal, and tests when a snapshot may be restored. The simulation tests the other cases.
 
 use std::time::Duration;
 
@@ -128,8 +128,11 @@ fn no_flag_restores_beside_the_snapshots_own_members_after_the_node_has_bootstra
                 request.ignored_members.push("m1".to_owned());
             }
         });
-        let code = refusal.and_then(|refusal| refusal.code());
-        assert_eq!(code, Some(Code::ClusterHasQuorum), "{ignores_newer} {ignores_member} {is_copy}");
+        let flags = format!("{ignores_newer} {ignores_member} {is_copy}");
+        let refusal = refusal.expect(&flags);
+        assert_eq!(refusal.code(), Some(Code::ClusterHasQuorum), "{flags}");
+        // No flag may change the hints, which a snapshot below pins.
+        assert_eq!(refusal.to_string(), refuse_after(bootstrap_again), "{flags}");
     }
 }
 
