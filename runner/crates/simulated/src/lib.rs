@@ -10,6 +10,7 @@ pub use simulation::*;
 pub mod overlay;
 pub mod pairs;
 mod policy_feed;
+pub mod remedies;
 pub mod rude;
 pub mod schedule;
 pub mod simulation;

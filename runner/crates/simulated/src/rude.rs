@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use crate::remedies::read_remedies;
 use crate::{By, Incident, Moment, MutationKind, Op, Simulation, When};
 use runner_core::cluster::remedy::{Only, Remedy};
 use runner_core::cluster::{Cluster as _, MemberId, quorum};
@@ -210,7 +211,7 @@ impl Rude {
                 break;
             }
             let printed = match &last {
-                Some(end) => end.hints.iter().flat_map(|hint| Remedy::read(hint)).collect(),
+                Some(end) => end.hints.iter().flat_map(|hint| read_remedies(hint)).collect(),
                 // The runner died without printing anything: `runner status` names both commands.
                 None => vec![if self.dies == Some(Operation::Rollback) { Remedy::Rollback } else { Remedy::Resume }],
             };
@@ -252,7 +253,7 @@ impl Rude {
         }
         let Some(end) = last else { return Ok(Outcome::Joined) };
         // The hints of a finished run are followed too, if they apply.
-        for remedy in end.hints.iter().flat_map(|hint| Remedy::read(hint)) {
+        for remedy in end.hints.iter().flat_map(|hint| read_remedies(hint)) {
             if let (true, Remedy::RemoveMember { id, .. }) = (self.applies(world, &remedy), &remedy) {
                 obeyed.push(*id);
                 remove(world, *id).await;

@@ -1,11 +1,10 @@
 //! What an operator is told to do to a cluster or a node, as data. A remedy is always printed in the same words, after
-//! the condition that must hold first. It can be read back from printed text and tried out: the simulated cluster's
-//! judge follows every remedy that a run prints, and judges again.
+//! the condition that must hold first.
 
 use std::fmt;
 
 use super::{Member, MemberId, View, leads_here};
-use crate::printed_command::{PrintedCommand, render_plainly};
+use crate::printed_command::PrintedCommand;
 use crate::text::quote_for_shell;
 use crate::{etcdctl, runner};
 
@@ -61,17 +60,8 @@ pub enum Only {
 }
 
 impl Only {
-    const ALL: [Self; 7] = [
-        Self::GoneForGood,
-        Self::NobodyJoins,
-        Self::NotStarted,
-        Self::Learner,
-        Self::NotInUse,
-        Self::WasReset,
-        Self::ClusterGone,
-    ];
-
-    fn clause(self) -> &'static str {
+    /// Returns the words that come before the remedy.
+    pub fn clause(self) -> &'static str {
         match self {
             Self::GoneForGood => {
                 "if the member's machine or data is permanently lost, not just unreachable from this host: "
@@ -85,17 +75,7 @@ impl Only {
             Self::Always => "",
         }
     }
-
-    /// Returns the condition at the end of `before`, the text that precedes a command.
-    fn said(before: &str) -> Self {
-        Self::ALL.into_iter().find(|only| before.ends_with(only.clause())).unwrap_or(Self::Always)
-    }
 }
-
-const ABANDON: &str = "`runner rollback --abandon`";
-const REMOVE: &str = "`runner remove ";
-const MOVE: &str = "move ";
-const ASIDE: &str = " aside";
 
 impl fmt::Display for Remedy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -105,7 +85,7 @@ impl fmt::Display for Remedy {
             Self::Start => runner!("start").fmt(f),
             Self::Abandon { only } => write!(f, "{}{}", only.clause(), runner!("rollback --abandon")),
             Self::RemoveMember { id, only } => write!(f, "{}{}", only.clause(), runner!("remove {id}")),
-            Self::MoveAside { path, only } => write!(f, "{}{MOVE}{path}{ASIDE}", only.clause()),
+            Self::MoveAside { path, only } => write!(f, "{}move {path} aside", only.clause()),
         }
     }
 }
@@ -119,32 +99,6 @@ impl Remedy {
     /// Creates the remedy to move this directory aside.
     pub fn move_aside(path: &str, only: Only) -> Self {
         Self::MoveAside { path: path.to_owned(), only }
-    }
-
-    /// Returns the remedies that a printed text contains, in the order of the text.
-    pub fn read(text: &str) -> Vec<Self> {
-        let mut found: Vec<(usize, Self)> = Vec::new();
-        for plain in [Self::Resume, Self::Rollback, Self::Start] {
-            found.extend(text.match_indices(&*render_plainly(&plain.to_string())).map(|(at, _)| (at, plain.clone())));
-        }
-        for (at, _) in text.match_indices(ABANDON) {
-            found.push((at, Self::Abandon { only: Only::said(&text[..at]) }));
-        }
-        for (at, command) in text.match_indices(REMOVE) {
-            let rest = &text[at + command.len()..];
-            let end = rest.find(|c: char| !c.is_ascii_hexdigit()).unwrap_or(rest.len());
-            if let Ok(id) = rest[..end].parse() {
-                found.push((at, Self::RemoveMember { id, only: Only::said(&text[..at]) }));
-            }
-        }
-        for (at, _) in text.match_indices(MOVE) {
-            let rest = &text[at + MOVE.len()..];
-            if let Some(path) = rest.split_once(ASIDE).map(|(path, _)| path).filter(|path| path.starts_with('/')) {
-                found.push((at, Self::MoveAside { path: path.to_owned(), only: Only::said(&text[..at]) }));
-            }
-        }
-        found.sort_by_key(|(at, _)| *at);
-        found.into_iter().map(|(_, remedy)| remedy).collect()
     }
 }
 
@@ -214,32 +168,4 @@ pub(crate) fn list_steps_for_full_database(revision: Option<u64>) -> [String; 3]
         format!("then free their space, one member after another: {}", etcdctl!("defrag --cluster --command-timeout=10m")),
         format!("then disarm the alarm: {}", etcdctl!("alarm disarm")),
     ]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_is_printed_is_read_again() {
-        let id = MemberId(0xbeef);
-        let all = [
-            Remedy::Resume,
-            Remedy::Rollback,
-            Remedy::Start,
-            Remedy::Abandon { only: Only::ClusterGone },
-            Remedy::remove(id, Only::GoneForGood),
-            Remedy::remove(id, Only::NobodyJoins),
-            Remedy::remove(id, Only::NotStarted),
-            Remedy::remove(id, Only::Learner),
-            Remedy::remove(id, Only::Always),
-            Remedy::move_aside("/var/lib/etcd", Only::NotInUse),
-        ];
-        for remedy in &all {
-            assert_eq!(Remedy::read(&format!("then {remedy}, and wait")), std::slice::from_ref(remedy));
-        }
-        let text: Vec<String> = all.iter().map(ToString::to_string).collect();
-        assert_eq!(Remedy::read(&text.join("; ")), all);
-        assert_eq!(Remedy::read("bring it back; move on"), []);
-    }
 }

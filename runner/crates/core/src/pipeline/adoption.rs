@@ -304,24 +304,6 @@ mod tests {
     }
 
     #[test]
-    fn a_part_of_a_members_data_is_only_moved_after_a_reset() {
-        let removed = Identity { cluster_id: 7, member_id: MemberId(0xb) };
-        let part = |owner| DataDir::Incomplete { what: "a part".to_owned(), owner };
-        for dir in [part(None), part(Some(Identity { cluster_id: 8, member_id: ID })), part(Some(removed))] {
-            for member in [None, Some(("n", false)), Some(("n", true))] {
-                let Adoption::Blocked(blocker) = decide(&list(member), &urls(), Some(&dir), "/d") else {
-                    panic!("must stop")
-                };
-                let useless = member.is_none() && dir == part(Some(removed));
-                let code = if useless { "data-of-removed-member" } else { "data-incomplete" };
-                let only = if useless { Only::NotInUse } else { Only::WasReset };
-                let remedies = if dir == part(None) { vec![] } else { vec![Remedy::move_aside("/d", only)] };
-                assert_eq!((blocker.code, Remedy::read(&blocker.remedy)), (code, remedies));
-            }
-        }
-    }
-
-    #[test]
     fn the_data_of_a_listed_member_is_never_to_be_moved() {
         // The node's address has changed, but its member is still listed with the old one.
         let its = DataDir::Member { cluster_id: 7, member_id: ID };

@@ -7,6 +7,7 @@ use runner_core::cluster::{AlarmKind, Reason};
 use runner_core::event::EventKind;
 use runner_core::pipeline::{DataDir, Finding, Interrupt, Operation, Verdict};
 use runner_core::terms::{Outcome, Severity, StaleLearner, Step};
+use runner_simulated::remedies::read_remedies;
 use runner_simulated::{Faults, Incident, Moment, MutationKind, Op, Simulation, When};
 
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
@@ -267,7 +268,7 @@ fn a_learner_of_before_that_stalls_is_to_be_added_anew() {
     world.plan_mut().run = "run-2".to_owned();
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::TimedOut, "{conclusion:?}\n{}", world.story());
-    let said = conclusion.hints.iter().flat_map(|hint| Remedy::read(hint)).collect::<Vec<_>>();
+    let said = conclusion.hints.iter().flat_map(|hint| read_remedies(hint)).collect::<Vec<_>>();
     let [Remedy::RemoveMember { id, only: Only::Learner }] = said.as_slice() else { panic!("{conclusion:?}") };
     assert!(conclusion.hints.iter().any(|hint| hint.contains("never catches up")), "{conclusion:?}");
     let members = world.simulation.members();

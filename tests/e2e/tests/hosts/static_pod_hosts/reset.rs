@@ -6,6 +6,7 @@ use std::path::Path;
 
 use runner_core::cluster::remedy::{Only, Remedy};
 use runner_harness::{Family, SOON, Spawned, in_a_network_of_its_own, newest, repository};
+use runner_simulated::remedies::read_remedies;
 
 use super::site::{Site, done};
 
@@ -62,7 +63,7 @@ async fn is_said_and_closed(log_apart: bool) {
     // runner has not touched the learner, because it cannot see the cluster without the certificates. An operator who
     // follows the message removes it.
     assert!(site.list().await.contains(&(machine.node.peer_url(), true)), "{:?}", site.list().await);
-    let remedies = Remedy::read(&closed.stderr);
+    let remedies = read_remedies(&closed.stderr);
     let [Remedy::RemoveMember { id, only: Only::Learner }] = remedies.as_slice() else { panic!("{remedies:?}") };
     site.client().await.member_remove(id.0).await.expect("a learner can go");
     std::fs::rename(&aside, &machine.node.pki_dir).expect("it is the test's");
