@@ -1,6 +1,6 @@
 //! The parts of the set-up, by the names with which tests ask for them (`require_part` in the harness).
 //!
-//! A part is one of the constants here, a release line such as `etcd 3.7`, or a component such as
+//! A part is one of the constants here, a release line such as `etcd 3.7`, a judge such as `opa`, or a component such as
 //! `guest steady-sync`.
 
 use std::collections::BTreeSet;
@@ -11,8 +11,6 @@ pub(crate) const RUNNER: &str = "runner";
 pub(crate) const DEMO_ETCD: &str = "the demo's etcd";
 /// The registry, Prometheus and Alertmanager.
 pub(crate) const SERVICES: &str = "services";
-/// The checker of histories.
-pub(crate) const PORCUPINE: &str = "porcupine";
 /// The WebAssembly targets of rustc.
 pub(crate) const RUST_TOOLS: &str = "rust tools";
 /// The tools that build components from JavaScript and TypeScript.

@@ -10,7 +10,7 @@ mod etcd_debian;
 mod etcd_go;
 pub(crate) mod go;
 pub(crate) mod javascript;
-mod porcupine;
+mod judges;
 pub(crate) mod python;
 mod services;
 pub(crate) mod wasm_target;
@@ -141,7 +141,7 @@ pub(crate) fn obtain(context: &Context, parts: &Parts) -> Result<Outcome> {
             items.push(Item::new("etcd", Need::Tests, State::Here(etcd::newest(context)?.version)));
         }
         items.extend(services.into_iter().flatten());
-        items.extend(parts.has(parts::PORCUPINE).then(|| porcupine::obtain(context)));
+        items.extend(judges::ALL.iter().filter(|judge| parts.has(judge.part)).map(|judge| judge.obtain(context)));
         items.extend(javascript.join().map_err(died)?);
         items.extend(python.join().map_err(died)?);
         crates.join().map_err(died)?;
@@ -182,7 +182,7 @@ pub(crate) fn for_bench(context: &Context) -> Result<()> {
 pub(crate) fn for_host_faults(context: &Context) -> Result<()> {
     let _held = begin(context)?;
     let mut items = etcd::obtain_lines(context, &Parts::All)?;
-    items.push(porcupine::obtain(context));
+    items.push(judges::PORCUPINE.obtain(context));
     Outcome(items).require_all()
 }
 

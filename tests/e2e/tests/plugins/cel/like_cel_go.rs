@@ -2,11 +2,12 @@
 //! their recorded answers.
 
 use std::fs;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use runner_devkit::scenario;
-use runner_harness::{Scratch, compiled_cache, repository, target_dir};
+use runner_harness::{Scratch, compiled_cache, repository, require_part, target_dir};
 use runner_host::StandalonePlugin;
 use serde_json::{Value, json};
 
@@ -15,8 +16,9 @@ use crate::dice::Dice;
 use crate::rego::like_opa;
 
 const CLUSTERS: u64 = 48;
-const RECORDED_CASES: usize = 300;
-const GENERATED_CASES: usize = 10_000;
+const RECORDED_SEEDS: Range<u64> = 0..300;
+/// 10,000 generated cases are compared in four tests. As one test, they come too close to the time limit on a busy machine.
+const CASES_PER_QUARTER: u64 = 2_500;
 
 /// Each function of Kubernetes' libraries, and the corners of the others. A line is true, or fails in both.
 const CALLS: &str = include_str!("calls.txt");
@@ -29,11 +31,9 @@ struct Case {
     cluster: u64,
 }
 
-fn list_cases(generated: usize) -> Vec<Case> {
+fn list_cases(seeds: Range<u64>) -> Vec<Case> {
     let calls = CALLS.lines().map(|call| Case { rule: call.to_owned(), cluster: 0 });
-    calls
-        .chain((0..generated as u64).map(|seed| Case { rule: make_rule(&mut Dice(!seed)), cluster: seed % CLUSTERS }))
-        .collect()
+    calls.chain(seeds.map(|seed| Case { rule: make_rule(&mut Dice(!seed)), cluster: seed % CLUSTERS })).collect()
 }
 
 fn load_plugin() -> StandalonePlugin {
@@ -59,10 +59,6 @@ async fn play(plugin: &StandalonePlugin, case: &Case) -> Vec<String> {
 
 async fn ask_cel_go(cases: &[Case]) -> Vec<Answer> {
     let judge = target_dir().join("tools/cel-go/judge");
-    let mut build = Command::new("go");
-    assert!(
-        build.arg("build").arg("-o").arg(&judge).current_dir(repository().join("tests/cel-go")).status().unwrap().success()
-    );
 
     // Both plugins make the same facts of a scenario, and Rego can print them.
     let (rego, mut facts) = (like_opa::load_plugin(), Vec::<Value>::new());
@@ -112,22 +108,48 @@ async fn assert_same(cases: &[Case], answers: &[Answer]) {
 
 #[tokio::test]
 async fn it_gives_the_recorded_answers_of_cel_go() {
-    assert_same(&list_cases(RECORDED_CASES), &read_answers(&fs::read_to_string(locate_recording()).unwrap())).await;
+    assert_same(&list_cases(RECORDED_SEEDS), &read_answers(&fs::read_to_string(locate_recording()).unwrap())).await;
+}
+
+async fn compare_with_the_real_cel_go(quarter: u64) {
+    require_part("cel-go");
+    let cases = list_cases(quarter * CASES_PER_QUARTER..(quarter + 1) * CASES_PER_QUARTER);
+    let answers = ask_cel_go(&cases).await;
+
+    if quarter == 0 {
+        let recorded = &answers[..list_cases(RECORDED_SEEDS).len()];
+        if std::env::var_os("RUNNER_BLESS").is_some() {
+            fs::write(locate_recording(), recorded.iter().map(|answer| format!("{}\n", json!(answer))).collect::<String>())
+                .unwrap();
+        }
+        let stored = read_answers(&fs::read_to_string(locate_recording()).unwrap());
+        assert!(stored == recorded, "run this test with RUNNER_BLESS=1");
+    }
+    assert_same(&cases, &answers).await;
 }
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
-async fn it_gives_the_answers_of_the_real_cel_go() {
-    let cases = list_cases(GENERATED_CASES);
-    let answers = ask_cel_go(&cases).await;
+async fn the_first_quarter_has_the_answers_of_the_real_cel_go() {
+    compare_with_the_real_cel_go(0).await;
+}
 
-    let recorded = &answers[..list_cases(RECORDED_CASES).len()];
-    if std::env::var_os("RUNNER_BLESS").is_some() {
-        fs::write(locate_recording(), recorded.iter().map(|answer| format!("{}\n", json!(answer))).collect::<String>())
-            .unwrap();
-    }
-    assert!(read_answers(&fs::read_to_string(locate_recording()).unwrap()) == recorded, "run this test with RUNNER_BLESS=1");
-    assert_same(&cases, &answers).await;
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn the_second_quarter_has_the_answers_of_the_real_cel_go() {
+    compare_with_the_real_cel_go(1).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn the_third_quarter_has_the_answers_of_the_real_cel_go() {
+    compare_with_the_real_cel_go(2).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn the_fourth_quarter_has_the_answers_of_the_real_cel_go() {
+    compare_with_the_real_cel_go(3).await;
 }
 
 /// The component has less stack than a native test.

@@ -4,11 +4,12 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use runner_devkit::scenario;
-use runner_harness::{Scratch, compiled_cache, repository, target_dir};
+use runner_harness::{Scratch, compiled_cache, repository, require_part, target_dir};
 use runner_host::StandalonePlugin;
 use serde_json::{Value, json};
 
@@ -16,8 +17,9 @@ use super::generator::make_rules;
 use crate::dice::Dice;
 
 const CLUSTERS: u64 = 48;
-const RECORDED_CASES: usize = 400;
-const GENERATED_CASES: usize = 10_000;
+const RECORDED_SEEDS: Range<u64> = 0..400;
+/// 10,000 generated cases are compared in four tests. As one test, they come too close to the time limit on a busy machine.
+const CASES_PER_QUARTER: u64 = 2_500;
 
 /// Calls whose results must be OPA's. A failure must be one in both.
 const CALLS: &str = include_str!("calls.txt");
@@ -33,10 +35,10 @@ struct Case {
     facts: Value,
 }
 
-fn list_cases(generated: usize) -> Vec<Case> {
+fn list_cases(seeds: Range<u64>) -> Vec<Case> {
     let facts = |number: u64| Dice(number % CLUSTERS).make_facts();
     let calls = CALLS.lines().map(|call| Case { rules: format!("deny contains json.marshal({call})"), facts: facts(0) });
-    calls.chain((0..generated as u64).map(|seed| Case { rules: make_rules(&mut Dice(!seed)), facts: facts(seed) })).collect()
+    calls.chain(seeds.map(|seed| Case { rules: make_rules(&mut Dice(!seed)), facts: facts(seed) })).collect()
 }
 
 pub(crate) fn load_plugin() -> StandalonePlugin {
@@ -75,10 +77,6 @@ pub(crate) async fn read_input(plugin: &StandalonePlugin, facts: &Value) -> Valu
 
 async fn ask_opa(plugin: &StandalonePlugin, cases: &[Case]) -> Vec<Answer> {
     let judge = target_dir().join("tools/opa/judge");
-    let mut build = Command::new("go");
-    assert!(
-        build.arg("build").arg("-o").arg(&judge).current_dir(repository().join("tests/opa")).status().unwrap().success()
-    );
 
     let (mut lines, mut inputs) = (String::new(), std::collections::HashMap::new());
     for Case { rules, facts } in cases {
@@ -133,22 +131,49 @@ async fn assert_same(plugin: &StandalonePlugin, cases: &[Case], answers: &[Answe
 #[tokio::test]
 async fn it_gives_the_recorded_answers_of_opa() {
     let answers = read_answers(&fs::read_to_string(locate_recording()).unwrap());
-    assert_same(&load_plugin(), &list_cases(RECORDED_CASES), &answers).await;
+    assert_same(&load_plugin(), &list_cases(RECORDED_SEEDS), &answers).await;
+}
+
+async fn compare_with_the_real_opa(quarter: u64) {
+    require_part("opa");
+    let plugin = load_plugin();
+    let cases = list_cases(quarter * CASES_PER_QUARTER..(quarter + 1) * CASES_PER_QUARTER);
+    let answers = ask_opa(&plugin, &cases).await;
+
+    if quarter == 0 {
+        let recorded = &answers[..list_cases(RECORDED_SEEDS).len()];
+        if std::env::var_os("RUNNER_BLESS").is_some() {
+            fs::write(locate_recording(), recorded.iter().map(|answer| format!("{}\n", json!(answer))).collect::<String>())
+                .unwrap();
+        }
+        let stored = read_answers(&fs::read_to_string(locate_recording()).unwrap());
+        assert!(stored == recorded, "run this test with RUNNER_BLESS=1");
+    }
+    assert_same(&plugin, &cases, &answers).await;
 }
 
 #[tokio::test]
 #[ignore = "cargo xtask test --full"]
-async fn it_gives_the_answers_of_the_real_opa() {
-    let (plugin, cases) = (load_plugin(), list_cases(GENERATED_CASES));
-    let answers = ask_opa(&plugin, &cases).await;
+async fn the_first_quarter_has_the_answers_of_the_real_opa() {
+    compare_with_the_real_opa(0).await;
+}
 
-    let recorded = &answers[..list_cases(RECORDED_CASES).len()];
-    if std::env::var_os("RUNNER_BLESS").is_some() {
-        fs::write(locate_recording(), recorded.iter().map(|answer| format!("{}\n", json!(answer))).collect::<String>())
-            .unwrap();
-    }
-    assert!(read_answers(&fs::read_to_string(locate_recording()).unwrap()) == recorded, "run this test with RUNNER_BLESS=1");
-    assert_same(&plugin, &cases, &answers).await;
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn the_second_quarter_has_the_answers_of_the_real_opa() {
+    compare_with_the_real_opa(1).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn the_third_quarter_has_the_answers_of_the_real_opa() {
+    compare_with_the_real_opa(2).await;
+}
+
+#[tokio::test]
+#[ignore = "cargo xtask test --full"]
+async fn the_fourth_quarter_has_the_answers_of_the_real_opa() {
+    compare_with_the_real_opa(3).await;
 }
 
 #[tokio::test]
