@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use runner_core::pipeline::Failure;
-use runner_node::defaults::Defaults;
-use runner_node::distribution::Distribution;
+use runner_policy::defaults::Defaults;
+use runner_policy::distribution::Distribution;
 use runner_report::{ColorChoice, Printer};
 use tracing_subscriber::EnvFilter;
 

@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use runner_config::capabilities::NoCapabilities;
 use runner_config::grants::Grants;
+use runner_core::call_facts::CallFacts;
 use runner_core::cluster::MemberId;
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::pipeline::{FailurePolicy, FaultKind, PluginFault, PolicyEngine, Sample, Verdict};
+use runner_core::pipeline::{FailurePolicy, FaultKind, Mode, PluginFault, Sample, Verdict};
 use runner_core::terms::Step;
 use runner_harness::facts::{newcomer, view};
 use runner_harness::guest;
@@ -93,15 +94,22 @@ fn good() -> PluginConfig {
 async fn ask(plugins: &Plugins, role: &str) -> (PluginFault, FailurePolicy) {
     let mut answers: Vec<(String, Option<PluginFault>, FailurePolicy)> = match role {
         "check" => {
-            let answers = plugins.check(&view(), &newcomer()).await;
+            let answers = plugins.check(Mode::Enforce, &CallFacts::default(), &view(), &newcomer()).await;
             answers.into_iter().map(|a| (a.plugin, a.result.err(), a.failure_policy)).collect()
         }
         "evaluate" => {
-            let answers = plugins.evaluate(&view(), MemberId(3), &window()).await;
+            let answers = plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view(), MemberId(3), &window()).await;
             answers.into_iter().map(|a| (a.plugin, a.result.err(), a.failure_policy)).collect()
         }
         _ => {
-            let answers = plugins.notify(&[Event::now(EventKind::StepStarted { step: Step::Sync })]).await;
+            let answers = plugins
+                .notify(
+                    Mode::Enforce,
+                    &CallFacts::default(),
+                    &[Event::now(EventKind::StepStarted { step: Step::Sync })],
+                    None,
+                )
+                .await;
             answers.into_iter().map(|a| (a.plugin, a.result.err(), a.failure_policy)).collect()
         }
     };
@@ -161,7 +169,7 @@ async fn every_misdeed_ends_as_its_own_fault_and_the_others_are_served() {
         }
         // The plugin misbehaves only in that role, and works well in the others.
         if role != "evaluate" {
-            let verdicts = plugins.evaluate(&view(), MemberId(3), &window()).await;
+            let verdicts = plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view(), MemberId(3), &window()).await;
             assert!(verdicts.iter().all(|a| a.result == Ok(Verdict::Approve)), "{role} {misdeed}: {verdicts:?}");
         }
         let grown = peak_memory().saturating_sub(before);
@@ -204,7 +212,7 @@ async fn a_log_flood_is_cut_and_said_and_the_answer_counts() {
     let seen = Arc::new(Seen::default());
     let config = hostile("check", "log-flood");
     let plugins = Plugins::load(vec![config], Loading::new(None, Arc::new(NoCapabilities), seen.clone()));
-    let answer = plugins.check(&view(), &newcomer()).await.remove(0);
+    let answer = plugins.check(Mode::Enforce, &CallFacts::default(), &view(), &newcomer()).await.remove(0);
     assert_eq!(answer.result, Ok(Vec::new()));
     assert!(answer.usage.host_calls > 20_000 && answer.usage.bytes_out > 100_000, "{:?}", answer.usage);
     let log = seen.log();
@@ -218,16 +226,17 @@ async fn what_a_guest_says_cannot_play_with_the_terminal() {
     let seen = Arc::new(Seen::default());
     let plugins =
         Plugins::load(vec![hostile("evaluate", "escape-log")], Loading::new(None, Arc::new(NoCapabilities), seen.clone()));
-    plugins.evaluate(&view(), MemberId(3), &window()).await.remove(0).result.unwrap();
+    plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view(), MemberId(3), &window()).await.remove(0).result.unwrap();
     assert_eq!(seen.log(), ["one", "runner: approved"]);
 
     let plugins =
         Plugins::load(vec![hostile("check", "escapes")], Loading::new(None, Arc::new(NoCapabilities), seen.clone()));
-    let findings = plugins.check(&view(), &newcomer()).await.remove(0).result.unwrap();
+    let findings = plugins.check(Mode::Enforce, &CallFacts::default(), &view(), &newcomer()).await.remove(0).result.unwrap();
     assert_eq!(findings[0].message, "all is well ✔ promoted");
 
     let plugins = Plugins::load(vec![hostile("check", "error")], Loading::new(None, Arc::new(NoCapabilities), seen));
-    let fault = plugins.check(&view(), &newcomer()).await.remove(0).result.unwrap_err();
+    let fault =
+        plugins.check(Mode::Enforce, &CallFacts::default(), &view(), &newcomer()).await.remove(0).result.unwrap_err();
     assert_eq!(fault.message, "I give up");
 }
 
@@ -238,7 +247,12 @@ async fn a_panic_is_shown_with_what_was_said_before_it() {
         vec![hostile("evaluate", "panic-with-a-word")],
         Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())),
     );
-    let fault = plugins.evaluate(&view(), MemberId(3), &window()).await.remove(0).result.unwrap_err();
+    let fault = plugins
+        .evaluate(Mode::Enforce, &CallFacts::default(), &view(), MemberId(3), &window())
+        .await
+        .remove(0)
+        .result
+        .unwrap_err();
     assert_eq!((fault.kind, fault.log), (FaultKind::Trap, vec!["about to panic".to_owned()]));
 }
 
@@ -246,7 +260,12 @@ async fn a_panic_is_shown_with_what_was_said_before_it() {
 async fn a_candidate_that_was_not_observed_is_not_approved() {
     let _turn = TURN.lock().await;
     let plugins = Plugins::load(vec![good()], Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())));
-    let fault = plugins.evaluate(&view(), MemberId(99), &window()).await.remove(0).result.unwrap_err();
+    let fault = plugins
+        .evaluate(Mode::Enforce, &CallFacts::default(), &view(), MemberId(99), &window())
+        .await
+        .remove(0)
+        .result
+        .unwrap_err();
     assert_eq!(fault.message, "the candidate 63 is not in the observed member list");
 }
 
@@ -264,7 +283,9 @@ async fn questions_without_end_are_ended_in_bounded_memory() {
         let source = PluginSource { path: guest("asker"), name: None };
         let config = PluginConfig { settings, limits, grants, ..PluginConfig::new(source) };
         let plugins = Plugins::load(vec![config], Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())));
-        let answers = plugins.notify(&[Event::now(EventKind::StepStarted { step: Step::Sync })]).await;
+        let answers = plugins
+            .notify(Mode::Enforce, &CallFacts::default(), &[Event::now(EventKind::StepStarted { step: Step::Sync })], None)
+            .await;
         let fault = answers.into_iter().next().expect("one answer").result.unwrap_err();
         assert_eq!((fault.kind, fault.message.as_str()), (FaultKind::Bytes, "made more than 10000 capability requests"));
         let grown = peak_memory().saturating_sub(before);

@@ -1,6 +1,5 @@
-//! The facts that every call of a plugin gets: who runs the command, its policies, the cluster's history and the members' metrics.
-//!
-//! Runs, rehearsals, the watcher's notifications, recoveries and changes of policies all pass them on with [`CallFacts::publish`].
+//! The facts that every call of a plugin gets: the change, who runs the command, its policies, the cluster's history and the
+//! members' metrics.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,30 +7,43 @@ use std::time::Duration;
 use futures::future::select_ok;
 use tokio::time::timeout;
 
-use crate::change::ChangeContext;
+use crate::change::{Change, ChangeContext};
 use crate::cluster::{Cluster, ClusterError, MemberList, View};
 use crate::history::{ClusterHistory, RecentHistory, Scope};
-use crate::metrics::MetricsWindow;
-use crate::pipeline::PolicyEngine;
+use crate::metrics::{Measurements, MetricQueries, MetricsWindow};
 use crate::requirement::PolicyId;
-use crate::summary::Author;
+use crate::summary::{Author, PolicySummary};
 
 /// How long a read of the history may delay a repair or an alert, neither of which needs the history.
 pub(crate) const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What is known about the cluster besides its members.
-#[derive(Debug, Default)]
+/// What a call is about, besides the members. A call in the background takes a copy.
+#[derive(Clone, Debug, Default)]
 pub struct CallFacts {
+    /// The change, or `None` outside of a run.
+    pub change: Option<Arc<Change>>,
+    /// The policies that apply, or those that the command has changed.
+    pub policies: Vec<PolicyId>,
     /// `None` until the first read.
     pub(crate) history: Option<RecentHistory>,
-    metrics: MetricsWindow,
+    metrics: Arc<MetricsWindow>,
 }
 
 impl CallFacts {
-    /// Reads the facts for these plugins from the first endpoint that answers. Needs no quorum, and changes nothing. The entry of
-    /// `run` is left out of the history.
-    pub async fn read(engines: &[&dyn PolicyEngine], cluster: &dyn Cluster, endpoints: &[String], run: &str) -> Self {
-        let mut facts = Self::default();
+    /// Reads the facts for a call outside of a run, from the first endpoint that answers. Needs no quorum, and changes nothing.
+    pub async fn read(policy: &PolicySummary, cluster: &dyn Cluster, endpoints: &[String]) -> Self {
+        Self::read_for(None, policy, cluster, endpoints).await
+    }
+
+    /// Does the same for a change. Its run's own entry is left out of the history.
+    pub(crate) async fn read_for(
+        change: Option<Arc<Change>>,
+        policy: &PolicySummary,
+        cluster: &dyn Cluster,
+        endpoints: &[String],
+    ) -> Self {
+        let run = change.as_ref().map(|change| change.run.clone()).unwrap_or_default();
+        let mut facts = Self { change, policies: policy.list_ids(), ..Self::default() };
         let (list, history) = match read_history(cluster, endpoints).await {
             Ok(read) => read,
             Err(why) => return Self { history: Some(Err(format!("the cluster's history cannot be read: {why}"))), ..facts },
@@ -39,44 +51,51 @@ impl CallFacts {
         facts.history = Some(history.map_err(|error| format!("the cluster's history cannot be read: {error}")).and_then(
             |mut history| {
                 history.notice_except(&[], &list, Scope::Voters, None);
-                history.select_recent(&list, run)
+                history.select_recent(&list, &run)
             },
         ));
 
         let members = Vec::from_iter(list.members.iter().map(|it| (it, it.client_urls.first().map(String::as_str))));
-        let queries = Vec::from_iter(engines.iter().flat_map(|engine| engine.list_metrics()));
-        facts.metrics.refresh(cluster, &members, &queries).await;
+        Arc::make_mut(&mut facts.metrics).refresh(cluster, &members, &policy.list_metrics()).await;
         facts
     }
 
-    /// Reads the metrics that these plugins name, if that is due.
-    pub(crate) async fn read_metrics(&mut self, engines: &[&dyn PolicyEngine], cluster: &dyn Cluster, view: &View) {
+    /// Reads the metrics that the policy names, if that is due.
+    pub(crate) async fn read_metrics(&mut self, policy: &PolicySummary, cluster: &dyn Cluster, view: &View) {
         let members =
             view.members.iter().map(|seen| (&seen.member, seen.status.as_ref().ok().and(seen.endpoint.as_deref())));
-        let queries = Vec::from_iter(engines.iter().flat_map(|engine| engine.list_metrics()));
-        self.metrics.refresh(cluster, &Vec::from_iter(members), &queries).await;
+        Arc::make_mut(&mut self.metrics).refresh(cluster, &Vec::from_iter(members), &policy.list_metrics()).await;
     }
 
-    /// Gives the plugins these facts for their following calls. Does nothing before the first read.
-    pub fn publish(&self, engines: &[&dyn PolicyEngine], policies: Vec<PolicyId>) {
-        let Some(history) = self.history.clone() else { return };
-        let context =
-            Arc::new(ChangeContext { author: Some(Author::current()), policies, history, ..ChangeContext::default() });
-        for engine in engines {
-            engine.set_context(&context, &self.metrics);
+    /// Returns the same facts for a call about this change.
+    #[must_use]
+    pub fn with_change(&self, change: Change) -> Self {
+        Self { change: Some(Arc::new(change)), ..self.clone() }
+    }
+
+    /// Returns the change that decides which plugins are asked. A question without a change is about a join.
+    pub fn change_or_join(&self) -> Arc<Change> {
+        self.change.clone().unwrap_or_default()
+    }
+
+    /// Returns the author, the policies and the history as plugins see them. Before the first read, they see none of these.
+    pub fn to_context(&self) -> ChangeContext {
+        let Some(history) = self.history.clone() else { return ChangeContext::default() };
+        ChangeContext {
+            author: Some(Author::current()),
+            policies: self.policies.clone(),
+            history,
+            metrics: Measurements::new(),
         }
     }
-}
 
-/// Reads and publishes the facts for plugins that are called outside of a run. `policies` replaces those that the plugins come from.
-pub async fn describe_call(
-    engine: &dyn PolicyEngine,
-    cluster: &dyn Cluster,
-    endpoints: &[String],
-    policies: Option<Vec<PolicyId>>,
-) {
-    let policies = policies.unwrap_or_else(|| engine.summarize().policies.into_iter().map(|policy| policy.id).collect());
-    CallFacts::read(&[engine], cluster, endpoints, "").await.publish(&[engine], policies);
+    /// Answers one plugin's queries. A plugin sees only the metrics that its entry names.
+    pub fn measure(&self, queries: &MetricQueries) -> Measurements {
+        if self.history.is_none() {
+            return Measurements::new();
+        }
+        self.metrics.measure(queries)
+    }
 }
 
 /// Returns the members, and the history as the same voter has it.

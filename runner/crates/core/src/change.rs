@@ -176,6 +176,11 @@ pub struct VoterNews {
 }
 
 impl Change {
+    /// Returns a change of which only the kind is known.
+    pub fn of_kind(operation: ChangeKind) -> Self {
+        Self { operation, ..Self::default() }
+    }
+
     /// Returns the member with the labels of its Node.
     pub fn describe_member(&self, member: &Member) -> Participant {
         let labels = self.member_labels.get(&member.id.to_string()).cloned().unwrap_or_default();
@@ -239,6 +244,11 @@ impl Triggers {
     /// Whether the plugin is asked about this change only because a working voter is removed.
     pub fn guards(&self, change: &Change) -> bool {
         self.guards_working_voters && change.operation == ChangeKind::Remove && !change.is_urgent
+    }
+
+    /// Whether the plugin is asked about this change, for either reason.
+    pub fn judges(&self, change: &Change) -> bool {
+        self.is_asked_about(change.operation) || self.guards(change)
     }
 
     /// Whether a notifier is told on this occasion of this change, or outside of any change.

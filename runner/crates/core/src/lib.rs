@@ -35,6 +35,7 @@ pub mod stored_key;
 pub mod summary;
 pub mod terms;
 pub mod text;
+pub mod url;
 pub mod user_file;
 pub mod whole_file;
 

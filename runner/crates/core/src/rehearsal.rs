@@ -9,6 +9,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde::Serialize;
 
+use crate::call_facts::CallFacts;
 use crate::change::{Change, ChangeKind, InitiatorKind, Labels, Participant};
 use crate::cluster::{Member, MemberId, MemberStatus, MemberView, View};
 use crate::decision::{Round, Ruling, conclude_checks, conclude_round};
@@ -34,7 +35,8 @@ pub struct Repair {
 /// Returns the answers for each voter: by hand, and by the watcher if a learner stands by. Also returns why the plugins have not
 /// got the Nodes' labels. `now` is the time that the plugins see.
 pub async fn rehearse(
-    judges: &dyn PolicyEngine,
+    policy: &dyn PolicyEngine,
+    facts: &CallFacts,
     view: &View,
     except: &[Selector],
     now: Timestamp,
@@ -50,14 +52,17 @@ pub async fn rehearse(
         .filter(|seen| seen.member.started())
         .map(|seen| (seen.member.name.clone(), Labels::new()))
         .collect();
-    let unread = match judges.input().nodes.filter(|_| judges.is_asked_about(ChangeKind::Replace)) {
-        Some(nodes) => read_labels(&*nodes, &mut labels).await.err().map(|problem| problem.message),
-        None => None,
+    let replacement = Change::of_kind(ChangeKind::Replace);
+    let unread = match &policy.summary().input.nodes {
+        Some(nodes) if policy.summary().asks(Mode::Enforce, &replacement) => {
+            read_labels(&**nodes, &mut labels).await.err().map(|problem| problem.message)
+        }
+        _ => None,
     };
 
     let mut repairs = Vec::new();
     for dead in view.voters().map(|seen| &seen.member) {
-        let scene = Scene { judges, view, labels: &labels, dead, leader, status, now };
+        let scene = Scene { policy, facts, view, labels: &labels, dead, leader, status, now };
         let objection = scene.ask(None).await;
         repairs.push(Repair { voter: dead.label(), initiator: InitiatorKind::Operator, objection });
         // The watcher tries one standby after the other.
@@ -75,7 +80,8 @@ pub async fn rehearse(
 }
 
 struct Scene<'a> {
-    judges: &'a dyn PolicyEngine,
+    policy: &'a dyn PolicyEngine,
+    facts: &'a CallFacts,
     view: &'a View,
     labels: &'a BTreeMap<String, Labels>,
     dead: &'a Member,
@@ -107,8 +113,9 @@ impl Scene<'_> {
         let Member { id, name, peer_urls, client_urls, .. } = successor.member.clone();
         let version = successor.status.as_ref().ok().map(|status| status.version.clone());
 
-        self.describe(&view, &successor.member, standby.is_some());
-        let answers = self.judges.check(&Arc::new(view.clone()), &Newcomer { name, peer_urls, client_urls, version }).await;
+        let facts = self.describe(&view, &successor.member, standby.is_some());
+        let newcomer = Newcomer { name, peer_urls, client_urls, version };
+        let answers = self.policy.check(Mode::Enforce, &facts, &Arc::new(view.clone()), &newcomer).await;
         let judge = |answer| Ruling::of_check(answer, Mode::Enforce, &view.list(), self.now);
         if let Some(failure) = conclude_checks(&answers.into_iter().map(judge).collect::<Vec<_>>(), None) {
             return Some(failure.problem.message);
@@ -116,7 +123,7 @@ impl Scene<'_> {
 
         view.members.retain(|seen| seen.member.id != id);
         view.members.push(successor.clone());
-        self.describe(&view, &successor.member, standby.is_some());
+        let facts = self.describe(&view, &successor.member, standby.is_some());
         let (status, now) = (self.status, self.now);
         let take_sample = |age: u32| Sample {
             at: now - Duration::from_secs(age.into()),
@@ -127,7 +134,7 @@ impl Scene<'_> {
             reachable: true,
         };
         let window = (0..=STEADY_SECONDS).rev().map(take_sample).collect();
-        let answers = self.judges.evaluate(&Arc::new(view), id, &window).await;
+        let answers = self.policy.evaluate(Mode::Enforce, &facts, &Arc::new(view), id, &window).await;
         match conclude_round(&answers.into_iter().map(|it| Ruling::of_promotion(it, Mode::Enforce)).collect::<Vec<_>>()) {
             Round::Approved => None,
             Round::Waiting { reasons, .. } => Some(format!("it would wait for {}", reasons.join("; "))),
@@ -135,7 +142,7 @@ impl Scene<'_> {
         }
     }
 
-    fn describe(&self, view: &View, successor: &Member, is_standby: bool) {
+    fn describe(&self, view: &View, successor: &Member, is_standby: bool) -> CallFacts {
         let list = view.list();
         let labels_of = |member: &Member| self.labels.get(&member.name).cloned().unwrap_or_default();
         let mut change = Change {
@@ -150,6 +157,6 @@ impl Scene<'_> {
         let id = list.get(successor.id).map(|member| member.id);
         let joining = Participant { id, name: successor.name.clone(), labels: labels_of(successor) };
         change.set_participants(Some(&list), Some(self.dead), Some(joining), false);
-        self.judges.set_change(&Arc::new(change));
+        self.facts.with_change(change)
     }
 }

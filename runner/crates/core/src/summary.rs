@@ -1,12 +1,14 @@
-//! What the record of a run holds besides its events.
+//! What a run knows about its policy, and what its record holds besides its events.
 
 use serde::{Deserialize, Serialize};
 
 use crate::Problem;
-use crate::change::{ChangeKind, InitiatorKind, Labels};
+use crate::change::{Change, ChangeKind, InitiatorKind, Labels, Occasion, PolicyInput, Triggers};
 use crate::cluster::MemberList;
-use crate::pipeline::Gate;
-use crate::requirement::AppliedPolicy;
+use crate::metrics::{MetricQueries, MetricQuery};
+use crate::pipeline::{Failure, Gate};
+use crate::requirement::{AppliedPolicy, PolicyId};
+use crate::terms::Mode;
 
 /// What a run was asked to do, and the members at its two ends.
 #[derive(Clone, Debug)]
@@ -37,11 +39,19 @@ pub struct RunSummary {
     pub override_reason: Option<String>,
 }
 
-/// What a run needs to know about its plugins as a whole.
+/// What is known about a policy without a call to its plugins.
 #[derive(Clone, Default)]
 pub struct PolicySummary {
-    /// The policies that they come from.
+    /// The policies that it consists of.
     pub policies: Vec<AppliedPolicy>,
+    /// Their plugins.
+    pub plugins: Vec<PluginEntry>,
+    /// What the plugins are given besides the cluster.
+    pub input: PolicyInput,
+    /// Whether it has rules that the run did not begin with: the cluster's, or those of files that have changed.
+    pub has_added_rules: bool,
+    /// Why some of the cluster's policies cannot be used.
+    pub unusable: Vec<Failure>,
     /// The plugins that judge other changes, but not the run's.
     pub skipped_plugins: Vec<String>,
     /// The plugins that judge the run's removal only if the member is a working voter.
@@ -52,6 +62,19 @@ pub struct PolicySummary {
     pub lacks_standing_policy: bool,
     /// Whether a notifier needs an alert again and again for as long as it fires.
     pub repeats_alerts: bool,
+}
+
+/// When a policy calls one plugin, and with which metrics.
+#[derive(Clone, Debug, Default)]
+pub struct PluginEntry {
+    /// The plugin's name, which no other plugin of the policy has.
+    pub name: String,
+    /// Whether its answers are enforced.
+    pub mode: Mode,
+    /// When it is called.
+    pub triggers: Triggers,
+    /// The metrics that it gets.
+    pub metrics: MetricQueries,
 }
 
 /// The policy file that applies to every command on a node.
@@ -71,6 +94,8 @@ pub struct UnusablePlugin {
     pub problem: Problem,
     /// Whether it might refuse the change that was asked about.
     pub has_say: bool,
+    /// Whether it stops a change that can wait, even without a say.
+    pub is_required: bool,
 }
 
 /// The user of this process, and its machine.
@@ -84,6 +109,38 @@ pub struct Author {
     pub sudo_user: Option<String>,
     /// The host name.
     pub host: String,
+}
+
+impl PolicySummary {
+    /// Returns the names and digests of the policies.
+    pub fn list_ids(&self) -> Vec<PolicyId> {
+        self.policies.iter().map(|policy| policy.id.clone()).collect()
+    }
+
+    /// Returns the plugins of this mode.
+    pub fn select(&self, mode: Mode) -> impl Iterator<Item = &PluginEntry> {
+        self.plugins.iter().filter(move |plugin| plugin.mode == mode)
+    }
+
+    /// Whether a plugin of this mode may be asked about the change.
+    pub fn asks(&self, mode: Mode, change: &Change) -> bool {
+        self.select(mode).any(|plugin| plugin.triggers.judges(change))
+    }
+
+    /// Whether a plugin of any mode may be asked about the change.
+    pub fn asks_any(&self, change: &Change) -> bool {
+        self.plugins.iter().any(|plugin| plugin.triggers.judges(change))
+    }
+
+    /// Whether a notifier may want to be called on this occasion.
+    pub fn notifies_on(&self, occasion: Occasion) -> bool {
+        self.plugins.iter().any(|plugin| plugin.triggers.is_told(occasion, None))
+    }
+
+    /// Returns what the plugins want to know about the members' metrics.
+    pub fn list_metrics(&self) -> Vec<MetricQuery> {
+        self.plugins.iter().flat_map(|plugin| plugin.metrics.values()).cloned().collect()
+    }
 }
 
 impl Author {

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use crate::defaults::Defaults;
+use runner_policy::defaults::Defaults;
+
 use crate::setup::trust::Trust;
 use crate::successor::own_node::OwnManifests;
 use crate::urls::is_loopback;

@@ -6,8 +6,8 @@ use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::pipeline::{Failure, Finding, Interrupt, JoinPlan, Journal, Operation, Outcome};
 use runner_core::run_log::RunLog;
+use runner_policy::defaults::Defaults;
 
-use crate::defaults::Defaults;
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Trust;
 use crate::state::MemberState;

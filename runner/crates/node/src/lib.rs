@@ -5,15 +5,11 @@
 
 #![allow(missing_docs, reason = "its items are public only for the command line")]
 
-pub mod defaults;
 pub mod discovery;
-pub mod distribution;
 pub mod external_etcd;
 pub mod host;
 pub mod kubeadm_config_map;
 pub mod member;
-pub mod paths;
-pub mod policy;
 pub mod setup;
 pub mod state;
 pub mod successor;

@@ -1,6 +1,7 @@
 //! Checks and completes the URLs of the command line.
 
 use runner_core::pipeline::Failure;
+use runner_core::url::host;
 
 /// Checks an endpoint. Adds `https://`, or `http://` without TLS, if the endpoint has no scheme.
 pub fn endpoint(text: &str, insecure: bool) -> Result<String, Failure> {
@@ -53,12 +54,6 @@ pub fn check_url(url: &str, flag: &str, insecure: bool) -> Result<(), Failure> {
         false if host.contains(':') => Err(wrong("has an IPv6 address without brackets")),
         _ => Ok(()),
     }
-}
-
-/// Returns the host of a URL that [`check_url`] has accepted, without brackets.
-pub fn host(url: &str) -> &str {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    rest.rsplit_once(':').map_or(rest, |(host, _)| host).trim_start_matches('[').trim_end_matches(']')
 }
 
 /// Whether the URL leads to the machine on which it is used.

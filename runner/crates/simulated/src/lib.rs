@@ -9,7 +9,7 @@ pub use simulation::*;
 
 pub mod overlay;
 pub mod pairs;
-mod policy_feed;
+pub mod policy;
 pub mod remedies;
 pub mod rude;
 pub mod schedule;

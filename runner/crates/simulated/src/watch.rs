@@ -12,7 +12,8 @@ use runner_core::requirement::{AppliedPolicy, PolicyId};
 use runner_watch::{Connection, Host, Overload, Policy, Rehearsal, Run, WatchEvent, WatchSettings, watch};
 use tokio::time::sleep;
 
-use crate::world::{Verdicts, World};
+use crate::policy::{SimulatedPolicy, Verdicts};
+use crate::world::World;
 
 /// The settings in a watcher's policy file, or why that file cannot be used. A test may change them at any time.
 pub type PolicyFile = Mutex<Result<WatchSettings, Failure>>;
@@ -175,8 +176,8 @@ impl Host for SimulatedHost<'_> {
 
     fn load_notifiers(&self, (): &(), occasion: Occasion) -> Result<Arc<dyn PolicyEngine>, Problem> {
         let (of_world, for_alerts) = &self.notifiers;
-        let is_for_world = occasion == Occasion::Voters && of_world.is_told(occasion);
-        Ok(if is_for_world { of_world.clone() } else { for_alerts.clone() })
+        let is_for_world = occasion == Occasion::Voters && of_world.triggers.lock().unwrap().is_told(occasion, None);
+        Ok(SimulatedPolicy::start(if is_for_world { of_world } else { for_alerts }, None, self.base.gate))
     }
 
     async fn rehearse(&self, (): &(), _cluster: &dyn Cluster, _view: &View, _keys: &PolicyKeys) -> Rehearsal {

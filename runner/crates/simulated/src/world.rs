@@ -1,25 +1,17 @@
 //! One simulated world with a run in it: start the run, kill it, resume it, undo it, and judge what it leaves behind.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::policy_feed::Feed;
+use crate::policy::{SimulatedPolicy, Verdicts};
 use crate::{Builder, By, Faults, Incident, Moment, MutationKind, Simulation};
-use async_trait::async_trait;
-use runner_core::Problem;
-use runner_core::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput, Triggers};
-use runner_core::cluster::{Cluster, Member, MemberId, View};
+use runner_core::cluster::{Cluster, Member, MemberId};
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::history::RecentHistory;
-use runner_core::metrics::{MetricQueries, MetricQuery, MetricsWindow};
 use runner_core::pipeline::{
-    AddedRules, Answer, Backups, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinPlan, Journal,
-    Newcomer, Operation, Platform, PluginFault, PolicyEngine, Purpose, Sample, Services, Timeouts, Verdict, Waiver,
-    check_for_worker, execute, start_from_data,
+    Backups, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinPlan, Journal, Operation, Platform,
+    Purpose, Services, Timeouts, check_for_worker, execute, start_from_data,
 };
-use runner_core::summary::{PolicySummary, UnusablePlugin};
-use runner_core::terms::{FailurePolicy, OnApprovalTimeout, Outcome, Severity, SilentLearner, StaleLearner};
+use runner_core::terms::{OnApprovalTimeout, Outcome, Severity, SilentLearner, StaleLearner};
 use runner_core::workflow::{RemovalCondition, plan_removal};
 
 /// The etcd versions that are simulated.
@@ -48,49 +40,6 @@ pub type ClusterWrapper = Box<dyn Fn(Arc<dyn Cluster>) -> Arc<dyn Cluster> + Sen
 /// Every event that the runs have emitted.
 #[derive(Default)]
 pub struct Events(Mutex<Vec<Event>>);
-
-type HistoryRule = fn(&RecentHistory) -> bool;
-
-/// Plugins that give the answers that the test sets: its verdicts in order, then approval.
-#[derive(Default)]
-pub struct Verdicts {
-    /// The findings of every health check.
-    pub findings: Mutex<Vec<Finding>>,
-    /// The verdicts on the promotion, in order; after the last one every promotion is approved.
-    pub promotion: Mutex<Vec<Verdict>>,
-    /// The policy's waivers.
-    pub waivers: Mutex<Vec<Waiver>>,
-    /// The fault that every plugin answers with, if any.
-    pub fault: Mutex<Option<PluginFault>>,
-    /// How long each answer takes.
-    pub takes: Mutex<Duration>,
-    /// How often the promotion criterion was asked.
-    pub asked: AtomicUsize,
-    /// When the plugins are asked and told.
-    pub triggers: Mutex<Triggers>,
-    /// What they are given besides the cluster.
-    pub input: Mutex<PolicyInput>,
-    /// The change as it was last described.
-    pub change: Mutex<Change>,
-    /// Its author and the history, as they were last described.
-    pub context: Mutex<ChangeContext>,
-    /// The metrics that the plugins name.
-    pub metrics: Mutex<MetricQueries>,
-    /// Says for which history the health check refuses.
-    pub history_rule: Mutex<Option<HistoryRule>>,
-    /// The notices that the notifier has begun to deliver.
-    pub notices: Mutex<Vec<Notice>>,
-    /// The member and the outcome of each run whose end the notifier was told.
-    pub endings: Mutex<Vec<(String, Outcome)>>,
-    /// How long the delivery of a notice takes.
-    pub delivery_time: Mutex<Duration>,
-    /// The plugins that the policy's file has got.
-    pub of_later_file: Mutex<Option<Arc<Self>>>,
-    /// What a stored policy adds to a run.
-    pub stored: Mutex<AddedRules>,
-    /// What they are as a whole.
-    pub summary: Mutex<PolicySummary>,
-}
 
 /// The finding of a health check after the maintenance window has closed.
 pub fn closed() -> Finding {
@@ -189,11 +138,6 @@ impl World {
         &self.verdicts
     }
 
-    /// Returns the same as a run gets them.
-    pub fn policy(&self) -> Arc<dyn PolicyEngine> {
-        self.verdicts.clone()
-    }
-
     /// The answers of additional plugins in monitor mode.
     pub fn monitors(&mut self) -> &Verdicts {
         self.monitors.get_or_insert_default()
@@ -261,12 +205,10 @@ impl World {
             launcher: self.simulation.launcher(NODE),
             backups: self.backups.clone(),
             lock: self.simulation.lock(&self.plan.run, NODE),
-            policy: self.verdicts.clone(),
-            policy_feed: Arc::new(Feed::new(self.verdicts.clone(), self.plan.gate)),
+            policy: SimulatedPolicy::start(&self.verdicts, self.monitors.as_ref(), self.plan.gate),
             complete_event: Arc::new(|event| event),
             first_seen_file: None,
             shown_warnings: Arc::default(),
-            monitors: self.monitors.clone().map(|m| m as Arc<dyn PolicyEngine>),
             platform: self.platform.clone(),
             sink: self.events.clone(),
         }
@@ -455,108 +397,6 @@ impl EventSink for Events {
     fn emit(&self, event: Event) {
         if !matches!(event.kind, EventKind::SyncProgress(_)) {
             self.0.lock().unwrap().push(event);
-        }
-    }
-}
-
-#[async_trait]
-impl PolicyEngine for Verdicts {
-    async fn ready(&self) -> Result<(), Problem> {
-        Ok(())
-    }
-
-    async fn check(&self, _view: &Arc<View>, _newcomer: &Newcomer) -> Vec<Answer<Vec<Finding>>> {
-        self.think().await;
-        let refuses = self.history_rule.lock().unwrap().is_some_and(|rule| rule(&self.context.lock().unwrap().history));
-        vec![self.answer(self.findings.lock().unwrap().iter().cloned().chain(refuses.then(closed)).collect())]
-    }
-
-    async fn evaluate(&self, view: &Arc<View>, candidate: MemberId, window: &Arc<[Sample]>) -> Vec<Answer<Verdict>> {
-        assert!(view.get(candidate).is_some() && !window.is_empty());
-        self.asked.fetch_add(1, Ordering::Relaxed);
-        self.think().await;
-        let mut verdicts = self.promotion.lock().unwrap();
-        vec![self.answer(if verdicts.is_empty() { Verdict::Approve } else { verdicts.remove(0) })]
-    }
-
-    async fn notify(&self, events: &[Event]) -> Vec<Answer<()>> {
-        let Some(EventKind::RunFinished { outcome, .. }) = events.last().map(|e| &e.kind) else {
-            panic!("the run has not ended")
-        };
-        if let EventKind::RunStarted { member, .. } = &events[0].kind {
-            self.endings.lock().unwrap().push((member.clone(), *outcome));
-        }
-        vec![self.answer(())]
-    }
-
-    fn input(&self) -> PolicyInput {
-        self.input.lock().unwrap().clone()
-    }
-
-    fn set_change(&self, change: &Arc<Change>) {
-        self.change.lock().unwrap().clone_from(change);
-    }
-
-    fn set_context(&self, context: &Arc<ChangeContext>, metrics: &MetricsWindow) {
-        let mut own = self.context.lock().unwrap();
-        own.clone_from(context);
-        own.metrics = metrics.measure(&self.metrics.lock().unwrap());
-    }
-
-    fn list_metrics(&self) -> Vec<MetricQuery> {
-        self.metrics.lock().unwrap().values().cloned().collect()
-    }
-
-    async fn has_notifier(&self) -> bool {
-        self.triggers.lock().unwrap().notify_on.is_some()
-    }
-
-    fn is_asked_about(&self, change: ChangeKind) -> bool {
-        self.triggers.lock().unwrap().is_asked_about(change)
-    }
-
-    fn is_told(&self, occasion: Occasion) -> bool {
-        self.triggers.lock().unwrap().is_told(occasion, None)
-    }
-
-    async fn send_notice(&self, _events: &[Event], notice: &Notice) -> Vec<Answer<()>> {
-        self.notices.lock().unwrap().push(notice.clone());
-        let delivery_time = *self.delivery_time.lock().unwrap();
-        tokio::time::sleep(delivery_time).await;
-        vec![self.answer(())]
-    }
-
-    fn summarize(&self) -> PolicySummary {
-        self.summary.lock().unwrap().clone()
-    }
-
-    async fn list_unusable(&self, _change: ChangeKind) -> Vec<UnusablePlugin> {
-        Vec::new()
-    }
-
-    async fn list_mistakes(&self, _change: ChangeKind) -> Vec<UnusablePlugin> {
-        Vec::new()
-    }
-
-    async fn is_partly_ready(&self) -> bool {
-        true
-    }
-}
-
-impl Verdicts {
-    async fn think(&self) {
-        let takes = *self.takes.lock().unwrap();
-        tokio::time::sleep(takes).await;
-    }
-
-    fn answer<T>(&self, value: T) -> Answer<T> {
-        let fault = self.fault.lock().unwrap().clone();
-        Answer {
-            plugin: "test".to_owned(),
-            result: fault.map_or(Ok(value), Err),
-            failure_policy: FailurePolicy::Fail,
-            waivers: self.waivers.lock().unwrap().clone().into(),
-            usage: Default::default(),
         }
     }
 }

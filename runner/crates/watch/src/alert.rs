@@ -50,8 +50,8 @@ impl Alerts<'_> {
 
 /// Returns whether the news has to be repeated for some notifier.
 async fn deliver(trouble: Option<Problem>, subject: &str, relief: &str, alerts: &Alerts<'_>) -> Result<bool, Problem> {
-    let notifiers = prepare_notifiers(alerts.load, alerts.observer).await?;
-    let repeats = trouble.is_some() && notifiers.summarize().repeats_alerts;
+    let (notifiers, facts) = prepare_notifiers(alerts.load, alerts.observer).await?;
+    let repeats = trouble.is_some() && notifiers.summary().repeats_alerts;
 
     let (outcome, Problem { message, hints }) = match trouble {
         Some(problem) => (Outcome::CheckRefused, problem),
@@ -68,7 +68,7 @@ async fn deliver(trouble: Option<Problem>, subject: &str, relief: &str, alerts: 
             details: Default::default(),
         },
     ];
-    for answer in notifiers.notify(&events.map(Event::now)).await {
+    for answer in notifiers.notify(&facts, &events.map(Event::now), None).await {
         answer.result.map_err(|fault| Problem::new(format!("{} was not told: {}", answer.plugin, fault.message)))?;
     }
     Ok(repeats)

@@ -5,8 +5,8 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use runner_core::call_facts::describe_call;
-use runner_core::change::Notice;
+use runner_core::call_facts::CallFacts;
+use runner_core::change::{Change, Notice};
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::PolicyEngine;
 use runner_core::{Problem, human};
@@ -28,7 +28,7 @@ pub(super) async fn deliver_all(
     observer: &Observer<'_>,
 ) -> Infallible {
     // A notifier that cannot be used must not first show when a voter is lost.
-    if let Err(problem) = Box::pin(async { load()?.ready().await }).await {
+    if let Err(problem) = Box::pin(try_notifiers(load)).await {
         observer.say(format!("cannot tell anybody of a lost voter: {}", problem.message));
     }
 
@@ -45,17 +45,26 @@ pub(super) async fn deliver_all(
     }
 }
 
-/// Loads the notifiers, and gives them the facts of the cluster.
+/// Fails if a notifier cannot be loaded.
+async fn try_notifiers(load: LoadNotifiers<'_>) -> Result<(), Problem> {
+    let unusable = load()?.wait_until_loaded(&Change::default()).await.unusable;
+    let mut messages = Vec::from_iter(unusable.into_iter().map(|plugin| plugin.problem.message));
+    messages.dedup();
+    if messages.is_empty() { Ok(()) } else { Err(Problem::new(messages.join("; "))) }
+}
+
+/// Loads the notifiers, and reads the facts of the cluster for them.
 pub(super) async fn prepare_notifiers(
     load: LoadNotifiers<'_>,
     observer: &Observer<'_>,
-) -> Result<Arc<dyn PolicyEngine>, Problem> {
+) -> Result<(Arc<dyn PolicyEngine>, CallFacts), Problem> {
     let notifiers = load()?;
-    if notifiers.has_notifier().await {
-        let sighting = observer.get_sighting();
-        describe_call(&*notifiers, &*sighting.connection.cluster, &sighting.endpoints, None).await;
+    if !notifiers.wait_until_loaded(&Change::default()).await.has_notifier {
+        return Ok((notifiers, CallFacts::default()));
     }
-    Ok(notifiers)
+    let sighting = observer.get_sighting();
+    let facts = CallFacts::read(notifiers.summary(), &*sighting.connection.cluster, &sighting.endpoints).await;
+    Ok((notifiers, facts))
 }
 
 /// Sends the news, and keeps what some notifier has not taken, or needs again.
@@ -64,14 +73,14 @@ async fn deliver(
     load: LoadNotifiers<'_>,
     observer: &Observer<'_>,
 ) -> Result<(), Problem> {
-    let notifiers = prepare_notifiers(load, observer).await?;
+    let (notifiers, facts) = prepare_notifiers(load, observer).await?;
 
     let mut result = Ok(());
     for (id, notice) in std::mem::take(untold) {
-        if matches!(notice, Notice::VoterLost(_)) && notifiers.summarize().repeats_alerts {
+        if matches!(notice, Notice::VoterLost(_)) && notifiers.summary().repeats_alerts {
             untold.insert(id, notice.clone());
         }
-        for answer in notifiers.send_notice(&[], &notice).await {
+        for answer in notifiers.notify(&facts, &[], Some(&notice)).await {
             if let Err(fault) = answer.result {
                 result = Err(Problem::new(format!("{} was not told: {}", answer.plugin, fault.message)));
                 untold.insert(id, notice.clone());

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use runner_node::paths::absolute;
+use runner_policy::paths::absolute;
 use runner_tls::pki::GivenFiles;
 
 /// The files of this node's member, in place of those in the pki folder.

@@ -8,15 +8,15 @@ use runner_config::clusters::ClusterEntry;
 use runner_core::pipeline::Failure;
 use runner_etcd::EtcdCluster;
 use runner_kubernetes::KubernetesSettings;
-use runner_node::defaults::Defaults;
 use runner_node::discovery::{Found, answers, discovered};
 use runner_node::member::NodeMember;
 use runner_node::member::own_cluster::Local;
-use runner_node::paths::absolute;
 use runner_node::setup::etcd_user::User;
 use runner_node::setup::issuer::connect_reader;
 use runner_node::setup::trust::{Trust, tls_failure};
 use runner_node::urls::endpoint;
+use runner_policy::defaults::Defaults;
+use runner_policy::paths::absolute;
 use runner_tls::ClientTls;
 use runner_tls::pki::{GivenFiles, Pki};
 

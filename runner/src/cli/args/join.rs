@@ -5,18 +5,18 @@ use runner_core::pipeline::Failure;
 use runner_core::terms::LauncherKind;
 use runner_kubernetes::Api;
 use runner_launch::{ClusterQuota, UnmanagedLauncher};
-use runner_node::defaults::Defaults;
 use runner_node::discovery::Found;
 use runner_node::kubeadm_config_map;
 use runner_node::member::seal;
-use runner_node::policy::choice::NodePolicy;
-use runner_node::policy::request::PolicyRequest;
 use runner_node::setup::issuer::{Issuer, Purpose};
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::planned::{Planned, plan};
 use runner_node::setup::route::check_route;
 use runner_node::setup::run_config::{RunConfig, run_config};
 use runner_node::workflows::join::Prepared;
+use runner_policy::choice::NodePolicy;
+use runner_policy::defaults::Defaults;
+use runner_policy::request::PolicyRequest;
 
 use super::cluster::ClusterArgs;
 use super::kubeadm::KubeadmArgs;
@@ -211,7 +211,7 @@ mod tests {
 
     use super::*;
     use crate::cli::invocation::context::{Global, Output};
-    use runner_node::defaults::Defaults;
+    use runner_policy::defaults::Defaults;
     use runner_report::{ColorChoice, Printer};
     use runner_tls::pki::Pki;
 

@@ -10,11 +10,11 @@ use runner_core::pipeline::Failure;
 use runner_core::runner;
 use runner_kubernetes::Api;
 use runner_launch::etcd_file_hint;
-use runner_node::defaults::Defaults;
-use runner_node::defaults::documents::layered;
 use runner_node::kubeadm_config_map;
 use runner_node::kubeadm_config_map::CONFIG_MAP;
-use runner_node::paths::absolute;
+use runner_policy::defaults::Defaults;
+use runner_policy::defaults::documents::layered;
+use runner_policy::paths::absolute;
 
 use crate::cli::invocation::context::Context;
 

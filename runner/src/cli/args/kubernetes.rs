@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
 use runner_kubernetes::{Api, KubernetesSettings, client};
-use runner_node::defaults::Defaults;
-use runner_node::paths::absolute;
+use runner_policy::defaults::Defaults;
+use runner_policy::paths::absolute;
 
 /// Arguments about Kubernetes.
 #[derive(Clone, Debug, clap::Args)]

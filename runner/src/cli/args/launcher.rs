@@ -6,11 +6,11 @@ use runner_core::pipeline::{Failure, Finding};
 use runner_core::terms::LauncherKind;
 use runner_launch::kubeadm::DefaultAddress;
 use runner_launch::{ExternalConfig, ProcessConfig, StaticPodConfig, SystemdConfig, listen_client_urls, resolved};
-use runner_node::defaults::Defaults;
-use runner_node::paths::absolute;
 use runner_node::setup::default_launcher;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::state::MemberState;
+use runner_policy::defaults::Defaults;
+use runner_policy::paths::absolute;
 use runner_tls::pki::Pki;
 
 use super::member::MemberSettings;

@@ -5,12 +5,13 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use runner_core::pipeline::{Failure, Finding, MemberSpec};
+use runner_core::url::host;
 use runner_launch::kubeadm::DefaultAddress;
 use runner_launch::{ArgOrigin, ExternalConfig, MemberConfig, MemberTls};
-use runner_node::defaults::Defaults;
-use runner_node::paths::absolute;
 use runner_node::setup::planned::Planned;
-use runner_node::urls::{check_url, host};
+use runner_node::urls::check_url;
+use runner_policy::defaults::Defaults;
+use runner_policy::paths::absolute;
 use runner_tls::pki::Pki;
 
 use super::cluster::Plain;

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
-use runner_node::defaults::Defaults;
-use runner_node::policy::request::{PolicyRequest, read_policy_variable};
+use runner_policy::defaults::Defaults;
+use runner_policy::request::{PolicyRequest, read_policy_variable};
 
 use super::policy::PolicyArgs;
 use super::store::StoreArgs;
@@ -54,7 +54,7 @@ fn pair(text: &str) -> Result<(String, String), String> {
 
 #[cfg(test)]
 mod tests {
-    use runner_node::policy::chosen_plugin::ChosenPlugin;
+    use runner_policy::chosen_plugin::ChosenPlugin;
 
     use super::*;
 

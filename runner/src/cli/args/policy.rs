@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use clap::builder::{OsStringValueParser, TypedValueParser as _};
 use runner_core::change::Labels;
 use runner_core::pipeline::Failure;
-use runner_node::defaults::Defaults;
-use runner_node::paths::absolute;
-use runner_node::policy::request::POLICY_VARIABLE;
-use runner_node::setup::resumed_policy::GivenPolicy;
+use runner_policy::defaults::Defaults;
+use runner_policy::paths::absolute;
+use runner_policy::request::POLICY_VARIABLE;
+use runner_policy::resumption::GivenPolicy;
 
 /// The variable with further labels, for a command line that another tool writes.
 const LABELS_VARIABLE: &str = "RUNNER_LABELS";

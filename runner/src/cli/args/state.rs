@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
-use runner_node::defaults::Defaults;
-use runner_node::paths::absolute;
 use runner_node::state::StateDir;
+use runner_policy::defaults::Defaults;
+use runner_policy::paths::absolute;
 
 /// Arguments about the state folder.
 #[derive(Clone, Debug, clap::Args)]

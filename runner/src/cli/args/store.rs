@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
 use runner_core::runner;
-use runner_node::defaults::Defaults;
-use runner_node::paths::absolute;
-use runner_node::policy::store::StoreFolder;
+use runner_policy::defaults::Defaults;
+use runner_policy::paths::absolute;
+use runner_policy::store::StoreFolder;
 use runner_supply::{Access, PublicKey, Store, SupplyError};
 
 use crate::cli::invocation::context::{Context, Output};

@@ -6,9 +6,9 @@ use std::time::Duration;
 use runner_config::kubeadm::NodeKind;
 use runner_core::pipeline::Failure;
 use runner_core::terms::LauncherKind;
-use runner_node::setup::planned::RunLimits;
 use runner_node::workflows::init;
 use runner_node::workflows::init::Founding;
+use runner_policy::limits::RunLimits;
 
 use crate::cli::args::cluster::TrustArgs;
 use crate::cli::args::kubeadm::KubeadmArgs;

@@ -8,23 +8,23 @@ use runner_capabilities::OfflineProvider;
 use runner_config::grants::http::list_blocked_addresses;
 use runner_config::policy::{Gate, PassedOver, PolicyFile, schema};
 use runner_core::Problem;
-use runner_core::change::ChangeKind;
+use runner_core::change::{Change, ChangeKind};
 use runner_core::event::{Event, EventKind};
-use runner_core::pipeline::{Failure, Mode, PolicyEngine};
+use runner_core::pipeline::{Failure, Mode};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::requirement::PolicyId;
 use runner_core::runner;
 use runner_core::terms::Word as _;
 use runner_core::text::one_line;
 use runner_host::{DOUBT_CODE, EARLIER_PIN_CODE, Loading, Plugins, Role};
-use runner_node::defaults::Defaults;
-use runner_node::distribution::Distribution;
-use runner_node::paths::absolute;
-use runner_node::policy::chosen_plugin::ChosenPlugin;
-use runner_node::policy::profile_rules;
-use runner_node::policy::profile_rules::{Mandatory, ReadPolicy};
-use runner_node::policy::signed::Obtained;
 use runner_node::workflows::policy_edit::PolicyEditor;
+use runner_policy::chosen_plugin::ChosenPlugin;
+use runner_policy::defaults::Defaults;
+use runner_policy::distribution::Distribution;
+use runner_policy::paths::absolute;
+use runner_policy::profile_rules;
+use runner_policy::profile_rules::{Mandatory, ReadPolicy};
+use runner_policy::signed::Obtained;
 use runner_report::Buffer;
 use runner_supply::Store;
 use serde::Serialize;
@@ -266,7 +266,8 @@ fn list_blocked_grants(chosen: &[ChosenPlugin]) -> Vec<String> {
 
 /// Fails if a plugin has a mistake in a rule.
 async fn refuse_mistakes(loaded: &Plugins) -> Result<(), Failure> {
-    let mistakes = loaded.list_mistakes(ChangeKind::Join).await.into_iter().map(|plugin| plugin.problem);
+    let mistakes =
+        loaded.wait_until_loaded(&Change::of_kind(ChangeKind::Join)).await.mistakes.into_iter().map(|plugin| plugin.problem);
     mistakes.reduce(Problem::and).map_or(Ok(()), |problem| Err(Failure::bad_input(problem)))
 }
 

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use clap::Subcommand;
 use runner_config::profile::ProfileFile;
 use runner_core::pipeline::Failure;
-use runner_node::defaults::Defaults;
-use runner_node::paths::absolute;
-use runner_node::policy::profile_rules::{Mandatory, find_in_profile};
-use runner_node::policy::signed::read_key;
+use runner_policy::defaults::Defaults;
+use runner_policy::paths::absolute;
+use runner_policy::profile_rules::{Mandatory, find_in_profile};
+use runner_policy::signed::read_key;
 use serde::Serialize;
 
 use crate::cli::args::store::{StoreArgs, show};

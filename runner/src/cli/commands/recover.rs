@@ -7,9 +7,9 @@ use runner_core::diagnosis::USUAL_BUMP;
 use runner_core::pipeline::Failure;
 use runner_node::host::Host as _;
 use runner_node::member::installer::Installer;
-use runner_node::paths::absolute;
 use runner_node::workflows::recover;
 use runner_node::workflows::recover::Order;
+use runner_policy::paths::absolute;
 use runner_recovery::{GivenPrograms, Proposal, Request, Snapshot};
 
 use crate::cli::args::cluster::TrustArgs;

@@ -66,7 +66,7 @@ mod tests {
 
     use super::*;
     use crate::cli::command;
-    use runner_node::defaults::Defaults;
+    use runner_policy::defaults::Defaults;
 
     /// The columns of a help text on the page.
     const WIDTH: usize = 110;

@@ -120,7 +120,8 @@ pub(crate) async fn agreed(
         if replaced.first { format!("right before {new} is added") } else { format!("once {new} is a verified voter") };
     let question = format!("{label} ({id}) {state_of_it}. Remove it permanently, {when}?");
     if !agrees(&replaced) {
-        print_policy_notes(&prepared.run_config, ChangeKind::Replace, context);
+        let log_dir = prepared.run_config.launcher.log_dir();
+        print_policy_notes(&prepared.run_config.policy, ChangeKind::Replace, log_dir.as_deref(), context);
         confirm_departure(&question, &label, "replace")?;
     }
     Ok(replaced)

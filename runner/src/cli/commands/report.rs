@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use runner_core::pipeline::Failure;
 use runner_core::whole_file;
-use runner_node::paths::absolute;
+use runner_policy::paths::absolute;
 use runner_report::html::{PAGE_START, render_page};
 
 use super::runs::read_history;

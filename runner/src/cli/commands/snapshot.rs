@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use runner_core::diagnosis::choose_snapshot_source;
 use runner_core::pipeline::{Failure, Outcome};
 use runner_core::runner;
-use runner_node::paths::absolute;
+use runner_policy::paths::absolute;
 use runner_report::human;
 
 use crate::cli::args::cluster::ClusterArgs;

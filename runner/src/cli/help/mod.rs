@@ -7,7 +7,7 @@ use clap::Command;
 use clap::builder::StyledStr;
 use humantime::format_duration;
 use runner_core::terms::LauncherKind;
-use runner_node::defaults::Defaults;
+use runner_policy::defaults::Defaults;
 
 pub(crate) mod habits;
 pub(crate) mod long_help;

@@ -8,9 +8,9 @@ use clap::{ArgMatches, Command};
 use runner_config::profile::ProfileFile;
 use runner_core::pipeline::Failure;
 use runner_core::runner;
-use runner_node::defaults::Defaults;
-use runner_node::distribution::Distribution;
-use runner_node::paths::absolute;
+use runner_policy::defaults::Defaults;
+use runner_policy::distribution::Distribution;
+use runner_policy::paths::absolute;
 
 /// The profile that applies to the whole machine.
 pub(crate) const MACHINE_PROFILE: &str = "/etc/runner/profile.toml";

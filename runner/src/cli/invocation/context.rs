@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use runner_core::pipeline::Failure;
-use runner_node::defaults::Defaults;
+use runner_policy::defaults::Defaults;
 use runner_report::{ColorChoice, Printer};
 
 use super::exit_status::ExitStatus;

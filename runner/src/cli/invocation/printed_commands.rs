@@ -14,9 +14,9 @@ use runner_core::printed_command::{PrintedCommand, Program};
 use runner_core::text::quote_for_shell;
 use runner_core::{Problem, printed_command};
 use runner_node::member::installer::Installer;
-use runner_node::paths::absolute;
-use runner_node::policy::request::{is_policy, read_policy_variable};
 use runner_node::setup::trust::{TEMPORARY_FOLDER_PREFIX, Trust};
+use runner_policy::paths::absolute;
+use runner_policy::request::{is_policy, read_policy_variable};
 use serde_json::Value;
 
 /// The subcommands that get every flag that they accept.

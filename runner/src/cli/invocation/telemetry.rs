@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use clap::{Arg, ArgMatches, Command, value_parser};
 use runner_core::event::EventSink;
-use runner_node::distribution::Distribution;
+use runner_policy::distribution::Distribution;
 use runner_report::Printer;
 use runner_telemetry::{FinishedCommand, Textfile, Traces, WatchMetrics};
 

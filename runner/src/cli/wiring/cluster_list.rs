@@ -5,10 +5,10 @@ use std::path::Path;
 
 use runner_config::clusters::{ClusterEntry, ClusterList};
 use runner_core::pipeline::Failure;
-use runner_node::paths::absolute;
-use runner_node::policy::request::is_policy;
 use runner_node::setup::etcd_user::{PASSWORD, USER};
 use runner_node::urls::endpoint;
+use runner_policy::paths::absolute;
+use runner_policy::request::is_policy;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::cli::args::cluster::ClusterArgs;

@@ -13,7 +13,7 @@ use runner_devkit::recording::FileRecorder;
 use runner_host::{CallRecord, Recorder};
 use runner_launch::blocking;
 use runner_node::host::OpenRun;
-use runner_node::policy::{builtins, large_settings};
+use runner_policy::{builtins, large_settings};
 use runner_report::history::EARLIER_PART_SUFFIX;
 use runner_report::{Fanout, Printer};
 
@@ -33,17 +33,17 @@ pub(crate) async fn execute_until(
 ) -> Result<Outcome, Failure> {
     let mut commands = context.commands.for_run(&plan.endpoints, &run_config.trust);
     if let Some((_, setup)) = &journal.state().begun {
-        commands.restore(setup, run_config.has_policy());
+        commands.restore(setup, run_config.policy.has_rules());
     }
     let readers = Readers::new(context, &commands);
     let printer = context.printer;
-    builtins::keep_copies(run_config.plugins.iter().map(|plugin| &plugin.path), state.folder(), |text| {
+    builtins::keep_copies(run_config.policy.plugins.iter().map(|plugin| &plugin.path), state.folder(), |text| {
         printer.print_warning(text)
     });
     let recording = state.recording_file(&plan.run);
     let (path, run) = (recording.clone(), plan.run.clone());
     let recorder = Arc::new(LateRecorder { path, run, printer, file: OnceLock::new(), sources: Mutex::default() });
-    if !run_config.plugins.is_empty() {
+    if !run_config.policy.plugins.is_empty() {
         recorder.start();
     }
     let to = Some(Arc::clone(&recorder) as Arc<dyn Recorder>);
@@ -62,10 +62,10 @@ pub(crate) async fn execute_until(
     let run = plan.run.clone();
     let mut kept = run_config.clone();
     if Workflow::parse(&plan).is_ok_and(|workflow| matches!(workflow, Workflow::Join { .. })) {
-        large_settings::keep_apart(&mut kept.plugins, state.folder());
+        large_settings::keep_apart(&mut kept.policy.plugins, state.folder());
     } else {
         // A promotion or a removal has its journal only in memory.
-        kept.plugins.clear();
+        kept.policy.plugins.clear();
     }
     let mut kept = serde_json::to_value(kept).unwrap_or_default();
     commands.store(&mut kept);

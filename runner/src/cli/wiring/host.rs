@@ -7,10 +7,10 @@ use runner_core::Problem;
 use runner_core::cluster::Cluster as _;
 use runner_core::pipeline::{Failure, Finding, Interrupt, Outcome};
 use runner_core::run_log::RunLog;
-use runner_node::defaults::Defaults;
 use runner_node::host::{Host, OpenRun, Signals};
 use runner_node::setup::trust::Trust;
 use runner_node::state::MemberState;
+use runner_policy::defaults::Defaults;
 use runner_report::RunRecord;
 use tokio::time::timeout;
 

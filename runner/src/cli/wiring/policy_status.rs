@@ -12,17 +12,15 @@ use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::run_log::RunLog;
 use runner_core::runner;
 use runner_core::text::one_line;
-use runner_launch::UnmanagedLauncher;
-use runner_node::defaults::Defaults;
-use runner_node::policy::choice::NodePolicy;
-use runner_node::policy::request::PolicyRequest;
-use runner_node::policy::set::{PolicySet, Sources};
-use runner_node::policy::signed::PolicySupply;
-use runner_node::policy::stored_set::StoredSet;
-use runner_node::setup::launcher::ChosenLauncher;
-use runner_node::setup::rehearsal::{Rehearsal, Stage};
-use runner_node::setup::run_config::run_config;
+use runner_node::setup::plugin_site::open_quiet_site;
 use runner_node::setup::trust::Trust;
+use runner_policy::choice::NodePolicy;
+use runner_policy::defaults::Defaults;
+use runner_policy::rehearsal::{Rehearsal, Stage};
+use runner_policy::request::PolicyRequest;
+use runner_policy::set::{PolicySet, Sources};
+use runner_policy::signed::PolicySupply;
+use runner_policy::stored_set::StoredSet;
 use serde::Serialize;
 
 use super::inquiry::Inquiry;
@@ -109,14 +107,12 @@ impl OwnPolicy {
         context: &Context,
     ) {
         let notify = async {
-            let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
             let set = self.resolve(stored)?;
             for refusal in &set.unusable {
                 context.print_warning(&format!("a policy's notifiers are not called: {}", refusal.message));
             }
-            let mut config = run_config(&context.defaults, trust, launcher, set.sources.own, None);
-            config.plugins.extend(set.of_cluster.plugins);
-            Box::pin(config.notify(log, changed, endpoints, &context.defaults.distribution)).await
+            let open_site = || open_quiet_site(&trust, endpoints, None, &context.defaults);
+            Box::pin(set.notify(log, changed, open_site, &context.defaults)).await
         };
         let warnings = notify.await.unwrap_or_else(|failure| vec![format!("no notifier was called: {}", failure.message)]);
         warnings.iter().for_each(|warning| context.print_warning(warning));
@@ -136,14 +132,12 @@ impl OwnPolicy {
             Ok(set) => set,
             Err(failure) => return Some(Rehearsal { unusable: vec![failure.problem], ..Rehearsal::default() }),
         };
-        let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
-        let config =
-            run_config(defaults, inquiry.trust.clone(), launcher, set.sources.own.clone(), inquiry.kubernetes.clone());
-        if !config.has_policy() && keys.list_stored().is_empty() {
+        if !set.sources.own.has_rules() && keys.list_stored().is_empty() {
             return None;
         }
         let stage = Stage { client: &*inquiry.client, view, keys, set: &set, is_quick, at };
-        Some(config.rehearse(stage, &defaults.distribution).await)
+        let open_site = || open_quiet_site(&inquiry.trust, view.endpoints(), inquiry.kubernetes.as_ref(), defaults);
+        Some(stage.rehearse(open_site, defaults).await)
     }
 }
 

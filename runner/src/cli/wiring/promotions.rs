@@ -8,18 +8,21 @@ use runner_core::pipeline::{Failure, Interrupt, JoinPlan, Outcome, Services};
 use runner_core::policy_keys::StoredEntry;
 use runner_kubernetes::KubernetesSettings;
 use runner_launch::UnmanagedLauncher;
-use runner_node::defaults::Defaults;
 use runner_node::host::OpenRun;
-use runner_node::policy::effective::{GivenTimeout, WatchFlags};
-use runner_node::policy::request::PolicyRequest;
-use runner_node::policy::set::{Files, PolicySet, Sources};
-use runner_node::policy::stored_set::StoredSet;
 use runner_node::setup::launcher::ChosenLauncher;
 use runner_node::setup::planned;
-use runner_node::setup::planned::{Planned, RunLimits};
+use runner_node::setup::planned::Planned;
+use runner_node::setup::plugin_site::open_quiet_site;
 use runner_node::setup::run_config::{RunConfig, run_config};
 use runner_node::setup::trust::Trust;
 use runner_node::state::MemberState;
+use runner_policy::defaults::Defaults;
+use runner_policy::effective::{GivenTimeout, WatchFlags};
+use runner_policy::limits::RunLimits;
+use runner_policy::request::PolicyRequest;
+use runner_policy::set::{Files, PolicySet, Sources};
+use runner_policy::site::PluginSite;
+use runner_policy::stored_set::StoredSet;
 use runner_supply::ProgressFn;
 
 use super::execution::execute_until;
@@ -89,7 +92,7 @@ impl PromotionArgs {
     /// Checks the arguments and the files that they name. Sends no request.
     pub(crate) fn prepare(&self, context: &Context) -> Result<Promotions, Failure> {
         let promotions = self.prepare_cluster(None, context.defaults.clone())?;
-        if self.cluster.own.as_ref().is_some_and(|own| own.config.has_policy()) && !promotions.has_policy() {
+        if self.cluster.own.as_ref().is_some_and(|own| own.config.policy.has_rules()) && !promotions.has_policy() {
             context.print_warning("this node's member joined under a policy, which applies here only with --policy");
         }
         Ok(promotions)
@@ -135,8 +138,7 @@ impl PromotionArgs {
 
 impl Promotions {
     pub(crate) fn has_policy(&self) -> bool {
-        let own = &self.policies.sources.own;
-        !own.policies.is_empty() || !own.plugins.is_empty()
+        self.policies.sources.own.has_rules()
     }
 
     pub(crate) fn apply_waiver(&mut self, departure: DepartureArgs) {
@@ -152,11 +154,11 @@ impl Promotions {
 
     /// See [`print_policy_notes`].
     pub(crate) fn print_policy_notes(&self, change: ChangeKind, context: &Context) {
-        print_policy_notes(&self.configure(None), change, context);
+        print_policy_notes(&self.policies.sources.own, change, None, context);
     }
 
     /// Returns the configuration of a run under this node's policy. The run reads the cluster's policies itself.
-    pub(crate) fn configure(&self, learner_version: Option<String>) -> RunConfig {
+    fn configure(&self, learner_version: Option<String>) -> RunConfig {
         let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher { version: learner_version });
         let own = self.policies.sources.own.clone();
         let mut config = run_config(&self.defaults, self.trust.clone(), launcher, own, self.kubernetes.clone());
@@ -167,9 +169,14 @@ impl Promotions {
         }
         // A watcher shortens the time for each of its runs, after it has applied the cluster's policies.
         if self.policies.sources.request.as_ref().is_some_and(|request| request.watch.is_some()) {
-            config.plugin_input.approval_timeout = Some(GivenTimeout::ByCommand);
+            config.policy.input.approval_timeout = Some(GivenTimeout::ByCommand);
         }
         config
+    }
+
+    /// Returns where the plugins run outside of a run.
+    pub(crate) fn open_site(&self, endpoints: Vec<String>) -> Result<PluginSite, Failure> {
+        open_quiet_site(&self.trust, endpoints, self.kubernetes.as_ref(), &self.defaults)
     }
 
     /// Returns the same under today's policies, or `None` if they have not changed. See [`PolicySet::refresh`].

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use runner_core::pipeline::{Failure, Outcome};
-use runner_node::policy::signed::{Obtained, PolicySupply};
+use runner_policy::signed::{Obtained, PolicySupply};
 use runner_supply::{Reference, Source};
 
 use crate::cli::args::store::{StoreArgs, progress};

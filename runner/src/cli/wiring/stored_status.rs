@@ -6,7 +6,7 @@ use runner_core::requirement::PolicyId;
 use runner_core::runner;
 use runner_core::summary::Author;
 use runner_core::text::{one_line, quote_for_shell};
-use runner_node::policy::signed::PolicySupply;
+use runner_policy::signed::PolicySupply;
 use serde::Serialize;
 
 use super::policy_status::MAX_LINE_CHARS;

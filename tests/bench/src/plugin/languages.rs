@@ -6,8 +6,9 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use runner_config::capabilities::NoCapabilities;
+use runner_core::call_facts::CallFacts;
 use runner_core::event::NullSink;
-use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
+use runner_core::pipeline::{Mode, Sample, Verdict};
 use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
 use wasmtime::component::{Component, InstancePre, Linker};
@@ -61,7 +62,7 @@ async fn one(name: String, component: &Path, cache: &Path, rounds: usize) -> Res
         drop(store);
         let instance = micros(began);
         let began = Instant::now();
-        let answers = plugins.evaluate(&view, candidate, &window).await;
+        let answers = plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view, candidate, &window).await;
         let call = micros(began);
         ensure!(answers.len() == 1 && matches!(answers[0].result, Ok(Verdict::Approve)), "{name} said {answers:?}");
         if round > 0 {

@@ -6,8 +6,9 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use runner_config::capabilities::NoCapabilities;
+use runner_core::call_facts::CallFacts;
 use runner_core::event::NullSink;
-use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
+use runner_core::pipeline::{Mode, Sample, Verdict};
 use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
 
@@ -64,7 +65,7 @@ pub(crate) async fn measure(component: &Path, cache: &Path, rounds: usize) -> Re
             let load = micros(began);
             for _ in 0..rounds {
                 let began = Instant::now();
-                let answers = plugins.evaluate(&view, candidate, &window).await;
+                let answers = plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view, candidate, &window).await;
                 let sample = micros(began);
                 let approved = answers.iter().filter(|a| matches!(a.result, Ok(Verdict::Approve))).count();
                 ensure!(approved == count, "{approved} of {count} plugins approved");

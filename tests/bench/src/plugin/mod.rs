@@ -8,8 +8,9 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use runner_config::capabilities::NoCapabilities;
+use runner_core::call_facts::CallFacts;
 use runner_core::event::NullSink;
-use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
+use runner_core::pipeline::{Mode, Sample, Verdict};
 use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -64,7 +65,7 @@ pub(crate) async fn measure(steady_sync: &Path, cache: &Path, hook: &Path, round
     // The first rounds have cold caches on both sides and do not count.
     for round in 0..rounds + 5 {
         let began = Instant::now();
-        let answers = plugins.evaluate(&view, candidate, &window).await;
+        let answers = plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view, candidate, &window).await;
         let plugin = micros(began);
         ensure!(answers.len() == 1 && matches!(answers[0].result, Ok(Verdict::Approve)), "the plugin said {answers:?}");
         let over_http = webhook.ask(&window)?;

@@ -6,8 +6,9 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use runner_config::capabilities::NoCapabilities;
+use runner_core::call_facts::CallFacts;
 use runner_core::event::NullSink;
-use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
+use runner_core::pipeline::{Mode, Sample, Verdict};
 use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
 use serde_json::json;
@@ -56,7 +57,7 @@ pub(crate) async fn measure(further: &[PathBuf], cache: &Path, rounds: usize) ->
     for _ in 0..=rounds {
         for (name, plugins, times) in &mut all {
             let began = Instant::now();
-            let answers = plugins.evaluate(&view, candidate, &window).await;
+            let answers = plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view, candidate, &window).await;
             times.push(micros(began));
             ensure!(answers.len() == 1 && matches!(answers[0].result, Ok(Verdict::Approve)), "{name} said {answers:?}");
         }

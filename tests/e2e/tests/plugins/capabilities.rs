@@ -9,8 +9,9 @@ use std::time::Duration;
 use runner_capabilities::{HostContext, SystemProvider};
 use runner_config::capabilities::CapabilityProvider;
 use runner_config::grants::{Capability, Grants};
+use runner_core::call_facts::CallFacts;
 use runner_core::event::NullSink;
-use runner_core::pipeline::{FaultKind, Finding, PolicyEngine};
+use runner_core::pipeline::{FaultKind, Finding, Mode};
 use runner_etcd::EtcdCluster;
 use runner_harness::{ClusterOptions, EtcdBinary, RealCluster, Tls, compiled_plugins, facts, guest, newest};
 use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins};
@@ -50,7 +51,12 @@ fn load(config: PluginConfig, live: impl CapabilityProvider + 'static) -> Plugin
 async fn answers(grants: &Value, asks: Value, live: impl CapabilityProvider + 'static) -> Vec<String> {
     let plugins = load(curious(grants, json!({ "asks": asks })), live);
     plugins.ready().await.unwrap();
-    let findings = plugins.check(&facts::view(), &facts::newcomer()).await.remove(0).result.unwrap();
+    let findings = plugins
+        .check(Mode::Enforce, &CallFacts::default(), &facts::view(), &facts::newcomer())
+        .await
+        .remove(0)
+        .result
+        .unwrap();
     findings.into_iter().map(|Finding { message, .. }| message).collect()
 }
 
@@ -86,7 +92,12 @@ async fn what_is_optional_is_loaded_without_a_grant_and_denied() {
     ]);
     let plugins = load(PluginConfig { path, ..curious(&json!({}), json!({ "asks": asks })) }, SystemProvider::default());
     plugins.ready().await.unwrap();
-    let findings = plugins.check(&facts::view(), &facts::newcomer()).await.remove(0).result.unwrap();
+    let findings = plugins
+        .check(Mode::Enforce, &CallFacts::default(), &facts::view(), &facts::newcomer())
+        .await
+        .remove(0)
+        .result
+        .unwrap();
     assert_eq!(findings.iter().filter(|finding| finding.message.starts_with("denied: ")).count(), 5, "{findings:?}");
     assert!(requests.lock().unwrap().is_empty());
 }
@@ -218,7 +229,12 @@ async fn an_answer_is_bounded_by_what_the_call_may_move() {
     let mut config = curious(&with_http(local), json!({ "asks": asks }));
     config.limits.bytes = 1 << 20;
     let plugins = load(config, SystemProvider::default());
-    let findings = plugins.check(&facts::view(), &facts::newcomer()).await.remove(0).result.unwrap();
+    let findings = plugins
+        .check(Mode::Enforce, &CallFacts::default(), &facts::view(), &facts::newcomer())
+        .await
+        .remove(0)
+        .result
+        .unwrap();
     assert!(findings[0].message.starts_with("too-large: "), "{}", findings[0].message);
 }
 
@@ -281,14 +297,19 @@ async fn many_and_large_keys_are_read_in_pages_and_within_bounds() {
     let mut config = curious(&everything(), json!({ "asks": asks }));
     config.limits.log_lines = 0;
     let plugins = load(config.clone(), live());
-    let answer = plugins.check(&facts::view(), &facts::newcomer()).await.remove(0);
+    let answer = plugins.check(Mode::Enforce, &CallFacts::default(), &facts::view(), &facts::newcomer()).await.remove(0);
     let findings = answer.result.unwrap();
     assert!(findings[0].message.starts_with("/granted/many/0000 /granted/many/0001"), "{}", findings[0].message);
     // These are seven MiB in values of 600 KiB, more than fits into one gRPC message.
     assert!(findings[2].message.ends_with("/granted/large/11"), "{}", findings[2].message);
     assert!(answer.usage.bytes_in > 7 << 20, "{:?}", answer.usage);
     config.limits.bytes = 2 << 20;
-    let findings = load(config, live()).check(&facts::view(), &facts::newcomer()).await.remove(0).result.unwrap();
+    let findings = load(config, live())
+        .check(Mode::Enforce, &CallFacts::default(), &facts::view(), &facts::newcomer())
+        .await
+        .remove(0)
+        .result
+        .unwrap();
     assert!(findings[2].message.starts_with("too-large: "), "{}", findings[2].message);
 }
 
@@ -327,7 +348,12 @@ async fn a_guest_that_imports_everything_is_bounded_like_any_other() {
         }
         let plugins = load(config, SystemProvider::default());
         plugins.ready().await.unwrap();
-        let fault = plugins.check(&facts::view(), &facts::newcomer()).await.remove(0).result.unwrap_err();
+        let fault = plugins
+            .check(Mode::Enforce, &CallFacts::default(), &facts::view(), &facts::newcomer())
+            .await
+            .remove(0)
+            .result
+            .unwrap_err();
         assert!(fault.kind == kind && fault.message.contains(said), "{fault:?}");
     }
 }

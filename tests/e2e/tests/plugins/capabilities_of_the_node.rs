@@ -7,9 +7,10 @@ use std::time::Duration;
 use runner_capabilities::{HostContext, SystemProvider};
 use runner_config::grants::{Grants, KubernetesGrant, ProbesGrant};
 use runner_core::Problem;
+use runner_core::call_facts::CallFacts;
 use runner_core::cluster::View;
 use runner_core::event::NullSink;
-use runner_core::pipeline::{Finding, Newcomer, PolicyEngine};
+use runner_core::pipeline::{Finding, Mode, Newcomer};
 use runner_harness::{KubeApi, Scratch, compiled_plugins, guest, write_ca, write_member};
 use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins};
 use serde_json::{Value, json};
@@ -38,7 +39,12 @@ fn prober(grants: Grants, questions: &Value, live: SystemProvider) -> Plugins {
 
 async fn answers(plugins: &Plugins) -> Vec<Finding> {
     let newcomer = Newcomer { name: "n".into(), peer_urls: Vec::new(), client_urls: Vec::new(), version: None };
-    plugins.check(&view(), &newcomer).await.remove(0).result.unwrap_or_else(|fault| panic!("{}", fault.message))
+    plugins
+        .check(Mode::Enforce, &CallFacts::default(), &view(), &newcomer)
+        .await
+        .remove(0)
+        .result
+        .unwrap_or_else(|fault| panic!("{}", fault.message))
 }
 
 fn questions(folder: &Path, url: &str) -> Value {

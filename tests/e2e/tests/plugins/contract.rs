@@ -11,8 +11,9 @@ use std::sync::Arc;
 use flate2::read::GzDecoder;
 use runner_capabilities::SystemProvider;
 use runner_config::capabilities::NoCapabilities;
+use runner_core::call_facts::CallFacts;
 use runner_core::event::{Event, EventKind, NullSink};
-use runner_core::pipeline::{PolicyEngine, Verdict};
+use runner_core::pipeline::{Mode, Verdict};
 use runner_core::terms::Step;
 use runner_devkit::scenario;
 use runner_harness::compiled_plugins;
@@ -110,19 +111,21 @@ async fn what_was_built_against_a_released_contract_still_loads_and_answers() {
         let plugins = Plugins::load(configs, Loading::new(compiled_plugins(), Arc::new(NoCapabilities), Arc::new(NullSink)));
         plugins.ready().await.unwrap();
 
-        let checks = plugins.check(&view(), &newcomer()).await;
+        let checks = plugins.check(Mode::Enforce, &CallFacts::default(), &view(), &newcomer()).await;
         assert!(!checks.is_empty());
         for answer in checks {
             assert_eq!(answer.result, Ok(Vec::new()), "{}: {}", version.display(), answer.plugin);
         }
-        let close = plugins.evaluate(&view(), CANDIDATE, &window(&[9; 8])).await;
-        let far = plugins.evaluate(&view(), CANDIDATE, &window(&[5000; 8])).await;
+        let close = plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view(), CANDIDATE, &window(&[9; 8])).await;
+        let far = plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view(), CANDIDATE, &window(&[5000; 8])).await;
         assert!(!close.is_empty());
         for (close, far) in close.iter().zip(&far) {
             assert_eq!(close.result, Ok(Verdict::Approve), "{}: {}", version.display(), close.plugin);
             assert!(matches!(far.result, Ok(Verdict::Wait { .. })), "{}: {far:?}", version.display());
         }
-        let told = plugins.notify(&[Event::now(EventKind::StepStarted { step: Step::Sync })]).await;
+        let told = plugins
+            .notify(Mode::Enforce, &CallFacts::default(), &[Event::now(EventKind::StepStarted { step: Step::Sync })], None)
+            .await;
         assert!(!told.is_empty());
         for answer in told {
             assert_eq!(answer.result, Ok(()), "{}: {}", version.display(), answer.plugin);
@@ -209,7 +212,7 @@ async fn assert_capabilities_answer(version: &str) {
         Plugins::load(configs, Loading::new(compiled_plugins(), Arc::new(SystemProvider::default()), Arc::new(NullSink)));
     plugins.ready().await.unwrap();
 
-    let answers = plugins.check(&view(), &newcomer()).await;
+    let answers = plugins.check(Mode::Enforce, &CallFacts::default(), &view(), &newcomer()).await;
     let findings = |name: &str| answers.iter().find(|answer| answer.plugin == name).unwrap().result.clone().unwrap();
     let messages: Vec<_> = findings("rust-curious").into_iter().map(|finding| finding.message).collect();
     assert_eq!(messages[..3], ["7", "true", &env!("CARGO_PKG_NAME").len().to_string()]);

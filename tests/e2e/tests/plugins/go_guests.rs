@@ -10,9 +10,10 @@ use std::time::Duration;
 use runner_capabilities::SystemProvider;
 use runner_config::grants::Grants;
 use runner_core::Problem;
+use runner_core::call_facts::CallFacts;
 use runner_core::cluster::MemberId;
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::pipeline::{Answer, FaultKind, Finding, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
+use runner_core::pipeline::{Answer, FaultKind, Finding, Mode, Newcomer, PluginFault, Sample, Verdict};
 use runner_core::terms::Step;
 use runner_devkit::authoring::{Language, Project, build, create};
 use runner_harness::facts::view_of;
@@ -69,7 +70,7 @@ fn stress(settings: Value, limits: Limits) -> (Plugins, Arc<Seen>) {
 }
 
 async fn check(plugins: &Plugins, members: u64) -> Answer<Vec<Finding>> {
-    plugins.check(&view_of(members), &newcomer()).await.remove(0)
+    plugins.check(Mode::Enforce, &CallFacts::default(), &view_of(members), &newcomer()).await.remove(0)
 }
 
 /// Returns the message of the stress guest's only finding, and its log.
@@ -88,7 +89,7 @@ async fn fault(mode: &str, limits: Limits) -> (PluginFault, Vec<String>) {
     let said = seen.0.lock().unwrap().iter().map(|(_, line)| line.clone()).collect();
     // The next call is served nevertheless.
     let events = [Event::now(EventKind::StepStarted { step: Step::Sync })];
-    let told = plugins.notify(&events).await.remove(0).result.unwrap_err();
+    let told = plugins.notify(Mode::Enforce, &CallFacts::default(), &events, None).await.remove(0).result.unwrap_err();
     assert_eq!(told.message, "1 events, 40 letters");
     (fault, said)
 }
@@ -133,7 +134,7 @@ async fn a_list_that_is_handed_to_it_stays_whole() {
     for count in [0_usize, 1, 100, 10_000] {
         let events: Vec<Event> =
             (0..count).map(|_| Event::now(EventKind::StepStarted { step: Step::StartMember })).collect();
-        let told = plugins.notify(&events).await.remove(0).result.unwrap_err();
+        let told = plugins.notify(Mode::Enforce, &CallFacts::default(), &events, None).await.remove(0).result.unwrap_err();
         assert_eq!((told.kind, told.message), (FaultKind::Error, format!("{count} events, {} letters", 50 * 12 * count)));
     }
 }
@@ -145,7 +146,12 @@ async fn hundreds_of_fresh_instances() {
     for round in 0..250 {
         let found = check(&plugins, 5).await.result.unwrap_or_else(|fault| panic!("round {round}: {fault:?}"));
         assert_eq!(found[0].message, "gone");
-        let verdict = plugins.evaluate(&view_of(5), MemberId(3), &window(&[3, 4])).await.remove(0).result.unwrap();
+        let verdict = plugins
+            .evaluate(Mode::Enforce, &CallFacts::default(), &view_of(5), MemberId(3), &window(&[3, 4]))
+            .await
+            .remove(0)
+            .result
+            .unwrap();
         assert_eq!(verdict, Verdict::Wait { reason: "node-3: 21 in 2".into(), retry_after: None });
     }
 }
@@ -304,11 +310,13 @@ async fn the_worked_example_judges_within_the_default_limits() {
         (vec![0, 0], wait("2 of 3 samples")),
         (vec![0, 70, 0, 0, 11, 0], wait("11 entries behind, at most 10 allowed")),
     ] {
-        let judged = plugins.evaluate(&view_of(3), MemberId(3), &window(&lags)).await.remove(0);
+        let judged =
+            plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view_of(3), MemberId(3), &window(&lags)).await.remove(0);
         assert_eq!(judged.result, Ok(verdict), "{lags:?}");
     }
     let mut elections = window(&[0, 0, 0, 0]).to_vec();
     elections[3].term += 6;
-    let judged = plugins.evaluate(&view_of(3), MemberId(3), &elections.into()).await.remove(0);
+    let judged =
+        plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view_of(3), MemberId(3), &elections.into()).await.remove(0);
     assert_eq!(judged.result, Ok(Verdict::Reject { reason: "elections all the time: 6 terms".into() }));
 }

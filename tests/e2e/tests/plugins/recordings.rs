@@ -10,8 +10,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, HttpResponse, Space};
 use runner_config::grants::Grants;
+use runner_core::call_facts::CallFacts;
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::pipeline::PolicyEngine;
+use runner_core::pipeline::Mode;
 use runner_core::terms::Step;
 use runner_devkit::recording::{self, FileRecorder, Recording};
 use runner_harness::{Finished, Node, Scratch, Spawned, Tls, compiled_cache, compiled_plugins, guest, newest};
@@ -221,7 +222,9 @@ async fn record(folder: &Path, settings: Value) -> (Recording, String) {
     let loading = Loading { recorder: Some(recorder.clone()), ..Loading::new(cache, Arc::new(World), seen.clone()) };
     let plugins = Plugins::load(configs, loading);
     plugins.ready().await.expect("it can be loaded");
-    plugins.notify(&[Event::now(EventKind::StepStarted { step: Step::Sync })]).await;
+    plugins
+        .notify(Mode::Enforce, &CallFacts::default(), &[Event::now(EventKind::StepStarted { step: Step::Sync })], None)
+        .await;
     assert_eq!(recorder.finish(SOON), None);
     let said = seen.0.lock().unwrap().join("\n");
     (recording::read(&file).expect("it can be read"), said + &fs::read_to_string(&file).expect("it is text"))

@@ -13,9 +13,10 @@ use std::time::Duration;
 use runner_capabilities::{HostContext, SystemProvider};
 use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
 use runner_core::Problem;
+use runner_core::call_facts::CallFacts;
 use runner_core::cluster::View;
 use runner_core::event::{Event, EventKind, NullSink};
-use runner_core::pipeline::{Finding, Newcomer, PolicyEngine, Severity, Verdict};
+use runner_core::pipeline::{Finding, Mode, Newcomer, Severity, Verdict};
 use runner_core::terms::{Outcome, RunKind};
 use runner_devkit::scenario;
 use runner_etcd::EtcdCluster;
@@ -73,7 +74,7 @@ async fn check(
     newcomer: &Newcomer,
 ) -> Result<Vec<Finding>, String> {
     let plugins = load(config, world).await.unwrap_or_else(|e| panic!("{}", e.message));
-    let answer = plugins.check(view, newcomer).await.remove(0);
+    let answer = plugins.check(Mode::Enforce, &CallFacts::default(), view, newcomer).await.remove(0);
     answer.result.map_err(|fault| fault.message)
 }
 
@@ -150,12 +151,18 @@ async fn joins_wait_for_the_end_of_a_freeze() {
 async fn a_leader_that_stays_is_approved() {
     let plugins = load(config("leader-stability", json!({}), json!({})), &nothing()).await.unwrap();
     let verdict = async |samples: usize| {
-        let answer = plugins.evaluate(&view(), CANDIDATE, &window(&vec![0; samples])).await.remove(0);
+        let answer = plugins
+            .evaluate(Mode::Enforce, &CallFacts::default(), &view(), CANDIDATE, &window(&vec![0; samples]))
+            .await
+            .remove(0);
         answer.result.unwrap_or_else(|fault| panic!("{}", fault.message))
     };
     assert_eq!(verdict(51).await, Verdict::Approve);
     assert!(matches!(verdict(50).await, Verdict::Wait { .. }));
-    assert_eq!(plugins.check(&view(), &newcomer()).await.remove(0).result, Ok(Vec::new()));
+    assert_eq!(
+        plugins.check(Mode::Enforce, &CallFacts::default(), &view(), &newcomer()).await.remove(0).result,
+        Ok(Vec::new())
+    );
 }
 
 #[tokio::test]
@@ -281,7 +288,7 @@ async fn tell(port: u16, settings: Value, scratch: &Scratch) -> Option<String> {
     });
     let world: Arc<dyn CapabilityProvider> = Arc::new(SystemProvider::default());
     let plugins = load(config("webhook", settings, grants), &world).await.unwrap_or_else(|e| panic!("{}", e.message));
-    let told = plugins.notify(&events()).await.remove(0).result;
+    let told = plugins.notify(Mode::Enforce, &CallFacts::default(), &events(), None).await.remove(0).result;
     told.err().map(|fault| format!("{}\n{}", fault.message, fault.log.join("\n")))
 }
 

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use runner_config::capabilities::NoCapabilities;
 use runner_core::Problem;
+use runner_core::call_facts::CallFacts;
 use runner_core::cluster::{ClusterError, Member, MemberId, MemberView, Reason, View};
 use runner_core::event::NullSink;
-use runner_core::pipeline::{PolicyEngine, Sample, Verdict};
+use runner_core::pipeline::{Mode, Sample, Verdict};
 use runner_harness::{compiled_plugins, find_guest, guest};
 use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde_json::{Value, json};
@@ -133,7 +134,7 @@ async fn every_language_gives_the_same_verdicts() {
         for (i, (settings, window, expected)) in cases().into_iter().enumerate() {
             let settings = if name == "cel-rules" { rules(&settings) } else { settings };
             let plugins = load(name, settings).await.unwrap_or_else(|e| panic!("{name}, case {i}: {e} {:?}", e.hints));
-            let answers = plugins.evaluate(&view, MemberId(3), &window.into()).await;
+            let answers = plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view, MemberId(3), &window.into()).await;
             assert_eq!(answers[0].result, Ok(expected), "{name}, case {i}");
         }
     }

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use runner_capabilities::SystemProvider;
 use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
+use runner_core::call_facts::CallFacts;
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::pipeline::{FaultKind, PluginFault, PolicyEngine};
+use runner_core::pipeline::{FaultKind, Mode, PluginFault};
 use runner_devkit::recording::{self, FileRecorder, Recording};
 use runner_harness::{SOON, Scratch, compiled_plugins, facts, guest};
 use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins, StandalonePlugin};
@@ -59,7 +60,8 @@ async fn call_with(config: PluginConfig, provider: Arc<dyn CapabilityProvider>) 
     let loading = Loading { recorder: Some(recorder.clone()), ..Loading::new(compiled_plugins(), provider, log.clone()) };
     let plugins = Plugins::load(vec![config], loading);
     plugins.ready().await.unwrap();
-    let result = plugins.check(&facts::view(), &facts::newcomer()).await.remove(0).result;
+    let result =
+        plugins.check(Mode::Enforce, &CallFacts::default(), &facts::view(), &facts::newcomer()).await.remove(0).result;
     assert_eq!(recorder.finish(SOON), None);
     let said = result.map(|findings| findings.into_iter().map(|finding| finding.message).collect());
     let log = log.0.lock().unwrap().clone();

@@ -23,7 +23,7 @@ const START_TIME: &str = "process_start_time_seconds";
 const START_TIME_JITTER: f64 = 1.5;
 
 /// The recent readings of all members.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct MetricsWindow {
     read_at: Option<Instant>,
     /// The series of the last read, each with the longest window that a query has for it.
@@ -31,7 +31,7 @@ pub struct MetricsWindow {
     members: BTreeMap<MemberId, MemberReadings>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct MemberReadings {
     label: String,
     /// Why the last read has failed. The earlier readings stay, because they are the start of a later window.

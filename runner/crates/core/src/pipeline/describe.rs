@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
 use tokio::time::timeout;
 
 use super::findings::{self, Counts};
@@ -20,20 +19,19 @@ use crate::terms::Outcome;
 /// How long to wait for all Nodes. The API server is often away while etcd is unwell.
 const LABELS_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Tells the plugins what the plan says, and reports an override. Sends no request.
+/// Describes the change as the plan has it, and reports an override. Sends no request.
 pub(super) fn describe_plan(run: &mut Run) {
-    if let Some(reason) = run.services.policy.input().override_reason {
+    if let Some(reason) = run.policy().input.override_reason.clone() {
         findings::warn(run, "emergency-override", &format!("the policy's verdicts are not obeyed: {reason}"));
     }
-    publish(run, None);
+    update_facts(run, None);
 }
 
-/// Tells the plugins the change with these members. Reads the Nodes' labels the first time, and
+/// Describes the change with these members. Reads the Nodes' labels the first time, and
 /// when a name is new.
 pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Failure> {
-    let kind = run.workflow.change_kind();
-    let is_judged = run.engines().any(|engine| engine.is_asked_about(kind));
-    let input = run.services.policy.input();
+    let is_judged = run.policy().asks_any(&run.change());
+    let input = run.policy().input.clone();
     if let Some(nodes) = input.nodes.filter(|_| is_judged) {
         let leaving = run.workflow.leaving_member().map(|member| &member.name);
         let own_node = &input.own_node.unwrap_or_else(|| run.plan.name.clone());
@@ -59,33 +57,30 @@ pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Fa
     recent_history::refresh(run, view).await?;
     read_metrics(run, view).await;
     // A repair does not wait for a metric's window.
-    if run.engines().any(|engine| engine.list_metrics().iter().any(|query| query.is_awaited)) {
+    if run.policy().list_metrics().iter().any(|query| query.is_awaited) {
         repair::is_urgent(run, view).await;
     }
-    publish(run, Some(view));
+    update_facts(run, Some(view));
     Ok(())
 }
 
-/// Gives the notifiers their facts at the end of a run, which may have ended before any plugin was asked.
+/// Reads the notifiers' facts at the end of a run, which may have ended before any plugin was asked.
 pub(super) async fn describe_end(run: &mut Run) {
-    let engines: Vec<_> = run.engines().map(Arc::clone).collect();
-    if !join_all(engines.iter().map(|engine| engine.has_notifier())).await.contains(&true) {
+    if !run.services.policy.wait_until_loaded(&run.change()).await.has_notifier {
         return;
     }
-    match run.view.clone().filter(|_| run.facts.history.is_some()) {
-        Some(view) => read_metrics(run, &view).await,
-        None => {
-            let engines = Vec::from_iter(engines.iter().map(Arc::as_ref));
-            run.facts = CallFacts::read(&engines, &*run.services.cluster, &run.endpoints, &run.plan.run).await;
+    match run.view.clone() {
+        Some(view) if run.facts.history.is_some() => read_metrics(run, &view).await,
+        _ => {
+            let change = run.facts.change.clone();
+            run.facts = CallFacts::read_for(change, run.policy(), &*run.services.cluster, &run.endpoints).await;
         }
     }
-    publish_facts(run);
 }
 
 /// Reads the metrics that the plugins name, if the last reading is a second old.
 pub(super) async fn read_metrics(run: &mut Run, view: &View) {
-    let engines: Vec<_> = run.engines().map(Arc::clone).collect();
-    run.facts.read_metrics(&Vec::from_iter(engines.iter().map(Arc::as_ref)), &*run.services.cluster, view).await;
+    run.facts.read_metrics(run.services.policy.summary(), &*run.services.cluster, view).await;
 }
 
 /// Fails if the operator has given a label another value than the Node of the member that joins has.
@@ -106,22 +101,14 @@ pub(crate) async fn read_labels(nodes: &dyn NodeSource, labels: &mut BTreeMap<St
     timeout(LABELS_TIMEOUT, read_all).await.unwrap_or_else(|_| Err(Problem::new("the Kubernetes API does not answer")))
 }
 
-/// Tells the plugins the change with these members, and reads no Node.
-pub(super) fn publish(run: &Run, view: Option<&View>) {
-    let change = Arc::new(build_change(run, view));
-    for engine in run.engines() {
-        engine.set_change(&change);
-    }
-    publish_facts(run);
-}
-
-fn publish_facts(run: &Run) {
-    let policies = run.judges().flat_map(|engine| engine.summarize().policies).map(|policy| policy.id).collect();
-    run.facts.publish(&Vec::from_iter(run.engines().map(Arc::as_ref)), policies);
+/// Describes the change with these members, and reads no Node.
+pub(super) fn update_facts(run: &mut Run, view: Option<&View>) {
+    run.facts.change = Some(Arc::new(build_change(run, view)));
+    run.facts.policies = run.policy().list_ids();
 }
 
 fn build_change(run: &Run, view: Option<&View>) -> Change {
-    let input = run.services.policy.input();
+    let input = run.policy().input.clone();
     let list = view.map(View::list);
     let leaving = run.workflow.leaving_member();
     let labels_of = |name: &str| run.checks.node_labels.get(name).cloned().unwrap_or_default();

@@ -21,8 +21,9 @@ pub use ports::launcher::{
 };
 pub use ports::lock::{JoinLock, Queue};
 pub use ports::platform::Platform;
-pub use ports::policy_engine::{Answer, Finding, Newcomer, PluginFault, PolicyEngine, Sample, Verdict};
-pub use ports::policy_feed::{AddedRules, PolicyFeed, Refreshed};
+pub use ports::policy_engine::{
+    Answer, Finding, Newcomer, PluginFault, PolicyEngine, PolicyUpdate, Readiness, Refreshed, Sample, Verdict,
+};
 pub use ports::services::Services;
 pub use ports::successor::SuccessorNode;
 pub use removal::{makes_way, observe_led};

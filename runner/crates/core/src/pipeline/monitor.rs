@@ -5,12 +5,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::join_all;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{Answer, Finding, Newcomer, PolicyEngine, Sample, Verdict};
+use crate::call_facts::CallFacts;
 use crate::cluster::{MemberId, View};
+use crate::terms::Mode;
 
 /// The questions that are still open. Dropping them ends the calls.
 #[derive(Default)]
@@ -37,13 +38,18 @@ pub(super) const GRACE: Duration = Duration::from_millis(50);
 
 impl Monitored {
     /// Starts to ask the health checks.
-    pub(super) fn ask_checks(&mut self, monitors: Vec<Arc<dyn PolicyEngine>>, view: &Arc<View>, newcomer: &Newcomer) {
-        if monitors.is_empty() {
+    pub(super) fn ask_checks(
+        &mut self,
+        policy: &Arc<dyn PolicyEngine>,
+        facts: &CallFacts,
+        view: &Arc<View>,
+        newcomer: &Newcomer,
+    ) {
+        if !policy.summary().asks(Mode::Monitor, &facts.change_or_join()) {
             return;
         }
-        let (seen, newcomer) = (Arc::clone(view), newcomer.clone());
-        let call =
-            tokio::spawn(async move { join_all(monitors.iter().map(|it| it.check(&seen, &newcomer))).await.concat() });
+        let (policy, facts, seen, newcomer) = (Arc::clone(policy), facts.clone(), Arc::clone(view), newcomer.clone());
+        let call = tokio::spawn(async move { policy.check(Mode::Monitor, &facts, &seen, &newcomer).await });
         self.checks = Some((Arc::clone(view), AbortOnDropHandle::new(call)));
     }
 
@@ -52,18 +58,18 @@ impl Monitored {
     /// answers.
     pub(super) fn ask_promotion(
         &mut self,
-        monitors: Vec<Arc<dyn PolicyEngine>>,
+        policy: &Arc<dyn PolicyEngine>,
+        facts: &CallFacts,
         view: &Arc<View>,
         candidate: MemberId,
         window: &Arc<[Sample]>,
     ) -> Duration {
-        if monitors.is_empty() || self.promotion.is_some() || self.due.is_some_and(|due| Instant::now() < due) {
+        let has_monitors = policy.summary().select(Mode::Monitor).next().is_some();
+        if !has_monitors || self.promotion.is_some() || self.due.is_some_and(|due| Instant::now() < due) {
             return Duration::ZERO;
         }
-        let (view, window) = (Arc::clone(view), Arc::clone(window));
-        let call = tokio::spawn(async move {
-            join_all(monitors.iter().map(|it| it.evaluate(&view, candidate, &window))).await.concat()
-        });
+        let (policy, facts, view, window) = (Arc::clone(policy), facts.clone(), Arc::clone(view), Arc::clone(window));
+        let call = tokio::spawn(async move { policy.evaluate(Mode::Monitor, &facts, &view, candidate, &window).await });
         self.promotion = Some(AbortOnDropHandle::new(call));
         GRACE
     }

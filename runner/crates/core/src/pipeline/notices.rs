@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use futures::future::join_all;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::Answer;
@@ -21,12 +20,11 @@ pub(super) struct Notices {
 pub(super) fn send(run: &mut Run, notice: Notice) {
     let occasion = notice.occasion();
     let is_quiet = run.checks.is_dry_run || run.checks.is_redundant;
-    let engines: Vec<_> = run.engines().filter(|engine| engine.is_told(occasion)).map(Arc::clone).collect();
-    if is_quiet || engines.is_empty() || run.reports.notices.sent.contains(&occasion) {
+    if is_quiet || !run.policy().notifies_on(occasion) || run.reports.notices.sent.contains(&occasion) {
         return;
     }
 
-    let events = run.reports.events.clone();
+    let (policy, facts, events) = (Arc::clone(&run.services.policy), run.facts.clone(), run.reports.events.clone());
     let notices = &mut run.reports.notices;
     let earlier = notices.delivery.take();
     let deliver = async move {
@@ -34,8 +32,7 @@ pub(super) fn send(run: &mut Run, notice: Notice) {
             Some(earlier) => earlier.await.unwrap_or_default(),
             None => Vec::new(),
         };
-        let told = join_all(engines.iter().map(|engine| engine.send_notice(&events, &notice))).await;
-        answers.extend(told.into_iter().flatten());
+        answers.extend(policy.notify(&facts, &events, Some(&notice)).await);
         answers
     };
     notices.sent.push(occasion);

@@ -44,13 +44,12 @@ pub(super) async fn refresh(run: &mut Run, view: &View) -> Result<bool, Failure>
 }
 
 fn is_due(run: &Run, view: &View, voters: &[MemberId]) -> bool {
-    let kind = run.workflow.change_kind();
     let is_polled = run.checks.due == Due::Checks || matches!(run.facts.history, Some(Err(_)));
     let is_old = |(seen, at): &(Vec<MemberId>, Instant)| {
         (seen != voters && run.is_judged(view)) || (is_polled && at.elapsed() >= READ_INTERVAL)
     };
     !run.checks.is_redundant
-        && run.engines().any(|engine| engine.is_asked_about(kind) || engine.is_told(Occasion::Start))
+        && (run.policy().asks_any(&run.change()) || run.policy().notifies_on(Occasion::Start))
         && run.history.shown_with.as_ref().is_none_or(is_old)
 }
 

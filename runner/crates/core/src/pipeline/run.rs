@@ -12,11 +12,13 @@ use super::adoption::{self, Adoption};
 use super::journal::{Journal, JournalError, Record};
 use super::plan::workflow::{Replacement, Workflow};
 use super::proof::Candidate;
-use super::{AddedRules, DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, PolicyEngine, Services, SuccessorNode};
+use super::{DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, Services, SuccessorNode};
 use crate::call_facts::CallFacts;
+use crate::change::Change;
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason, Result as ClusterResult, View};
 use crate::event::{Event, EventKind};
 use crate::runner;
+use crate::summary::PolicySummary;
 use crate::terms::Outcome;
 
 pub(super) mod state;
@@ -46,8 +48,6 @@ pub(super) struct Run {
     pub(super) plan: JoinPlan,
     pub(super) workflow: Workflow,
     pub(super) services: Services,
-    /// What today's policies add to the plugins in `services`.
-    pub(super) rules: AddedRules,
     pub(super) journal: Journal,
     /// The token that ends waits: `Interrupt::undo` while the run goes forward, `Interrupt::leave` during an undo.
     pub(super) cancel: CancellationToken,
@@ -68,7 +68,7 @@ pub(super) struct Run {
     pub(super) add: AddState,
     pub(super) member: MemberState,
     pub(super) history: HistoryState,
-    /// What the plugins learn besides the members and the change.
+    /// What the plugins learn besides the members.
     pub(super) facts: CallFacts,
     pub(super) reports: Reports,
     pub(super) started: Instant,
@@ -96,7 +96,6 @@ impl Run {
             plan,
             workflow,
             services,
-            rules: AddedRules::default(),
             journal,
             cancel,
             view: None,
@@ -122,19 +121,14 @@ impl Run {
         }
     }
 
-    /// Returns the enforced plugins, and those in monitor mode if there are any.
-    pub(super) fn engines(&self) -> impl Iterator<Item = &Arc<dyn PolicyEngine>> {
-        self.judges().chain(self.monitors())
+    /// Returns what is known about the policy that applies now.
+    pub(super) fn policy(&self) -> &PolicySummary {
+        self.services.policy.summary()
     }
 
-    /// Returns the plugins in monitor mode.
-    pub(super) fn monitors(&self) -> impl Iterator<Item = &Arc<dyn PolicyEngine>> {
-        self.services.monitors.iter().chain(&self.rules.monitors)
-    }
-
-    /// Returns the enforced plugins: those that the run began with, and those that today's policies add.
-    pub(super) fn judges(&self) -> impl Iterator<Item = &Arc<dyn PolicyEngine>> {
-        std::iter::once(&self.services.policy).chain(&self.rules.judges)
+    /// Returns the change as the run has last described it.
+    pub(super) fn change(&self) -> Arc<Change> {
+        self.facts.change_or_join()
     }
 
     /// Whether the policy's checks still have a say: the run has something to change, and has not changed the voters yet.

@@ -15,23 +15,24 @@ use crate::summary::{Author, RunSummary};
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) fn build(run: &Run, members_after: Option<MemberList>) -> RunSummary {
-    let mut own = run.services.policy.summarize();
+    let policy = run.policy();
+    let mut skipped_plugins = policy.skipped_plugins.clone();
     if repair::is_known_urgent(run) {
-        own.skipped_plugins.append(&mut own.guarding_plugins);
+        skipped_plugins.extend_from_slice(&policy.guarding_plugins);
     }
     RunSummary {
         change: run.workflow.change_kind(),
         initiator: run.workflow.initiator_kind(),
-        labels: run.services.policy.input().labels,
+        labels: policy.input.labels.clone(),
         gate: run.plan.gate,
         members_before: run.reports.members_before.clone(),
         members_after,
         leaving: run.workflow.leaving_member().map(Member::label),
         author: Author::current(),
-        policies: run.judges().flat_map(|engine| engine.summarize().policies).collect(),
-        skipped_plugins: own.skipped_plugins,
-        standing_policy: own.standing_policy,
-        override_reason: run.services.policy.input().override_reason,
+        policies: policy.policies.clone(),
+        skipped_plugins,
+        standing_policy: policy.standing_policy.clone(),
+        override_reason: policy.input.override_reason.clone(),
     }
 }
 

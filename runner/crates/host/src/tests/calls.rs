@@ -220,7 +220,12 @@ async fn notifiers_never_block_unless_told_so() {
     let strict =
         PluginConfig { failure_policy: Some(FailurePolicy::Fail), ..files.component("strict", &plain("(unreachable)")) };
     let plugins = Plugins::load(vec![quiet, strict], Loading::new(None, Arc::new(NoCapabilities), seen));
-    let policies: Vec<_> = plugins.notify(&[]).await.into_iter().map(|a| a.failure_policy).collect();
+    let policies: Vec<_> = plugins
+        .notify(Mode::Enforce, &CallFacts::default(), &[], None)
+        .await
+        .into_iter()
+        .map(|a| a.failure_policy)
+        .collect();
     assert_eq!(policies, [FailurePolicy::Ignore, FailurePolicy::Fail]);
 }
 

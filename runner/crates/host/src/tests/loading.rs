@@ -3,6 +3,7 @@
 use super::*;
 use crate::{Role, inspect};
 use runner_config::capabilities::NoCapabilities;
+use runner_core::change::{Change, ChangeKind};
 
 /// Imports a function that this runner has, and one of a later patch version that it lacks.
 const CLOCK_0_1_1: &str = r#"(import "runner:plugin/clock@0.1.1" (instance $clock
@@ -95,7 +96,7 @@ async fn a_question_to_a_plugin_that_was_not_loaded_is_a_fault_of_that_one_alone
     let files = Files::new();
     let configs = vec![files.component("a", "(component)"), files.component("b", &good())];
     let plugins = Plugins::load(configs, Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())));
-    let answers = plugins.notify(&[]).await;
+    let answers = plugins.notify(Mode::Enforce, &CallFacts::default(), &[], None).await;
     let named: Vec<_> =
         answers.iter().map(|a| (a.plugin.as_str(), a.result.as_ref().err().map(|fault| fault.kind))).collect();
     assert_eq!(named, [("b", None), ("a", Some(FaultKind::Instantiate))]);
@@ -168,6 +169,6 @@ async fn a_notifier_in_the_place_of_a_pinned_component_may_have_been_a_judge() {
     for (digest, has_say) in [(None, false), (Some(format!("sha256:{}", "0".repeat(64))), true)] {
         let configs = vec![PluginConfig { digest, ..notifier.clone() }];
         let plugins = Plugins::load(configs, Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())));
-        assert_eq!(plugins.list_unusable(runner_core::change::ChangeKind::Replace).await[0].has_say, has_say);
+        assert_eq!(plugins.wait_until_loaded(&Change::of_kind(ChangeKind::Replace)).await.unusable[0].has_say, has_say);
     }
 }

@@ -8,8 +8,9 @@ use tempfile::TempDir;
 use super::{Limits, Loading, PluginConfig, PluginSource, Plugins};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::Problem;
+use runner_core::call_facts::CallFacts;
 use runner_core::event::{Event, EventKind, EventSink, Usage};
-use runner_core::pipeline::{Answer, FaultKind, PluginFault, PolicyEngine};
+use runner_core::pipeline::{Answer, FaultKind, Mode, PluginFault};
 use runner_core::terms::Step;
 use text::{notifier, plain};
 
@@ -78,7 +79,7 @@ impl Files {
 /// Sends one event to the plugins.
 async fn notify(plugins: &Plugins) -> Vec<(Result<(), PluginFault>, Usage)> {
     let event = Event::now(EventKind::StepStarted { step: Step::Discover });
-    let answers = plugins.notify(&[event]).await;
+    let answers = plugins.notify(Mode::Enforce, &CallFacts::default(), &[event], None).await;
     answers.into_iter().map(|Answer { result, usage, .. }| (result, usage)).collect()
 }
 

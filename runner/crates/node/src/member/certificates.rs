@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 
 use runner_core::pipeline::MemberSpec;
 use runner_launch::MemberTls;
+use runner_policy::defaults::Defaults;
+use runner_policy::paths::absolute;
 use runner_tls::pki::{self, GivenFiles, Pki};
 
 use super::NodeMember;
-use crate::defaults::Defaults;
 use crate::host::Host;
-use crate::paths::absolute;
 use crate::setup::trust::{Connection, Trust};
 use crate::state::StateDir;
 

@@ -4,12 +4,12 @@ use runner_core::pipeline::Failure;
 use runner_core::text::quote_for_shell;
 use runner_launch::foreign::{Described, Launch, Starter, find_processes, find_starters, read_config_file};
 use runner_launch::{ProcessConfig, StaticPodConfig, is_sealed, resolved};
+use runner_policy::defaults::Defaults;
 
 use super::choice::{self, Candidate, Choice, GoneMember};
 use super::moved_data::follow_unit;
 use super::node_member::{NodeMember, StartedBy, list_labels};
 use super::supervisor::Supervisor;
-use crate::defaults::Defaults;
 use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::run_config::RunConfig;

@@ -7,16 +7,16 @@ use runner_core::diagnosis::StoppedMember;
 use runner_core::pipeline::{Failure, Finding, Severity};
 use runner_core::refusal::Code;
 use runner_core::runner;
+use runner_core::url::host;
 use runner_database::{BoltError, ContentsError, contents};
 use runner_launch::Installation;
 use runner_launch::foreign::find_rivals;
+use runner_policy::defaults::Defaults;
 use runner_tls::pki;
 
 use super::NodeMember;
 use super::node_member::StartedBy;
 use super::seal::RESTART_WARNING;
-use crate::defaults::Defaults;
-use crate::urls::host;
 
 /// Returns a finding for a fence, for a damaged database, for each second starter, and for each certificate that lacks the member's address.
 pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Finding> {

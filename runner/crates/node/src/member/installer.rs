@@ -5,10 +5,10 @@ use runner_core::diagnosis::Cause;
 use runner_core::printed_command::{PrintedCommand, Program, list_commands};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
+use runner_policy::defaults::Defaults;
 
 use super::NodeMember;
 use super::supervisor::Supervisor;
-use crate::defaults::Defaults;
 use crate::setup::launcher::ChosenLauncher;
 
 /// With the plain path of admin.conf, kubeadm 1.37 asks the address of the node's default route, where no API server may listen.

@@ -13,15 +13,16 @@ use runner_database::contents;
 use runner_launch::foreign::Described;
 use runner_launch::recovery::Staging;
 use runner_launch::{Installation, PodRestart, resolved};
+use runner_policy::defaults::Defaults;
+use runner_policy::limits::RunLimits;
 
 use super::MANUAL_STEPS;
 use super::certificates::derive_trust;
 use super::installed::choose_launcher;
 use super::supervisor::{Action, Supervisor};
-use crate::defaults::Defaults;
 use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
-use crate::setup::planned::{self, Planned, RunLimits};
+use crate::setup::planned::{self, Planned};
 use crate::setup::run_config::RunConfig;
 use crate::setup::trust::Connection;
 use crate::state::{MemberState, StateDir};

@@ -6,9 +6,9 @@ use runner_core::pipeline::Failure;
 use runner_core::refusal::Code;
 use runner_launch::foreign::{Rival, find_founders, find_founding_drop_ins, find_rivals};
 use runner_launch::{describe_seal, is_sealed};
+use runner_policy::defaults::Defaults;
 
 use super::NodeMember;
-use crate::defaults::Defaults;
 use crate::setup::launcher::ChosenLauncher;
 use crate::setup::run_config::RunConfig;
 use crate::state::StateDir;

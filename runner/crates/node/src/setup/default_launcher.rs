@@ -5,10 +5,10 @@ use std::path::Path;
 use runner_core::pipeline::Failure;
 use runner_core::terms::LauncherKind;
 use runner_launch::{MEMBER, MemberConfig, ProcessConfig, SystemdConfig, check_systemd_usable};
+use runner_policy::defaults::Defaults;
 
 use super::launcher::ChosenLauncher;
 use super::run_config::RunConfig;
-use crate::defaults::Defaults;
 use crate::member::installer::is_kubeadm_node;
 use crate::state::MemberState;
 

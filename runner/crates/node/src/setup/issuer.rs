@@ -5,6 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
 
 use runner_core::pipeline::Failure;
+use runner_core::url;
 use runner_etcd::EtcdCluster;
 use runner_tls::pki::{Pki, PkiError};
 use tempfile::TempDir;
@@ -16,7 +17,6 @@ use super::stale_certificates;
 use super::trust::{TEMPORARY_FOLDER_PREFIX, Trust, pki_failure};
 use crate::host::Host;
 use crate::state::MemberState;
-use crate::urls;
 
 const LIVE_MEMBER_HINT: &str =
     "this node has a member: repeat the command with that member's address, and move no certificate while its etcd runs";
@@ -62,7 +62,7 @@ impl Issuer {
     ) -> Result<(), Failure> {
         let pki = &self.pki;
         if self.purpose == Purpose::Join && !has_data && state.knows_no_member() {
-            let list_hosts = |urls: &[String]| Vec::from_iter(urls.iter().map(|url| urls::host(url).to_owned()));
+            let list_hosts = |urls: &[String]| Vec::from_iter(urls.iter().map(|it| url::host(it).to_owned()));
             let (client_hosts, peer_hosts) = (list_hosts(&planned.client_urls), list_hosts(&planned.peer_urls));
             if let Some(note) = stale_certificates::set_aside_own(pki, &client_hosts, &peer_hosts)? {
                 host.say(&note);

@@ -13,10 +13,9 @@ use runner_launch::{
     ProcessLauncher, StaticPodConfig, StaticPodLauncher, SystemdConfig, SystemdLauncher, UnmanagedLauncher, blocking,
     read_drop_ins,
 };
+use runner_policy::defaults::Defaults;
 use runner_tls::ClientTls;
 use serde::{Deserialize, Serialize};
-
-use crate::defaults::Defaults;
 
 /// Returns the file in which launchers remember the version of their etcd program.
 pub(super) fn locate_version_file(plugin_cache: &Path) -> Option<PathBuf> {
@@ -68,7 +67,7 @@ impl ChosenLauncher {
     }
 
     /// Returns the folder on this machine in which the member syncs its log, if that is known.
-    pub(crate) fn log_dir(&self) -> Option<PathBuf> {
+    pub fn log_dir(&self) -> Option<PathBuf> {
         match self {
             Self::External(config) => config.local.then(|| config.data_dir.clone()),
             _ => self.member().map(|member| member.wal_dir().map_or_else(|| member.data_dir.clone(), PathBuf::from)),

@@ -2,11 +2,10 @@
 
 use std::net::IpAddr;
 
-use runner_core::pipeline::{Gate, JoinPlan, OnApprovalTimeout, Purpose, SilentLearner, StaleLearner, Timeouts};
+use runner_core::pipeline::{JoinPlan, Purpose};
+use runner_core::url::host;
+use runner_policy::limits::RunLimits;
 use runner_tls::pki::{NodeNames, Pki};
-
-use crate::defaults::Defaults;
-use crate::urls::host;
 
 /// A member's checked name and URLs.
 #[derive(Clone, Debug)]
@@ -16,16 +15,6 @@ pub struct Planned {
     pub client_urls: Vec<String>,
     /// Further names for the server's and for the peer's certificate.
     pub sans: (Vec<String>, Vec<String>),
-}
-
-/// The limits of a run, merged from the command line, the policy and the defaults.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct RunLimits {
-    pub gate: Gate,
-    pub timeouts: Timeouts,
-    pub stale_learner: StaleLearner,
-    pub on_approval_timeout: OnApprovalTimeout,
-    pub silent_learner: SilentLearner,
 }
 
 impl Planned {
@@ -56,14 +45,6 @@ impl Planned {
             }
         }
         names
-    }
-}
-
-impl RunLimits {
-    /// Returns the limits of a run without flags and without a policy.
-    pub fn of(defaults: &Defaults) -> Self {
-        let Defaults { gate, timeouts, stale_learner, on_approval_timeout, silent_learner, .. } = *defaults;
-        Self { gate, timeouts, stale_learner, on_approval_timeout, silent_learner }
     }
 }
 

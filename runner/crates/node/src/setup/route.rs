@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use runner_core::pipeline::Failure;
+use runner_core::url::host;
 use runner_launch::kubeadm::DefaultAddress;
 use runner_launch::source_toward;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
-
-use crate::urls::host;
 
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 

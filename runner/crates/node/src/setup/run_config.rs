@@ -2,46 +2,32 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
-use runner_config::policy::Backup;
 use runner_core::cluster::Member;
 use runner_core::event::{Event, EventSink};
-use runner_core::pipeline::{
-    Backups, DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Platform, Services,
-};
-use runner_core::requirement::AppliedPolicy;
+use runner_core::pipeline::{DataDir, Failure, Finding, JoinLock, JoinPlan, Journal, JournalState, Platform, Services};
 use runner_core::runner;
-use runner_core::summary::StandingPolicy;
-use runner_core::workflow::{Workflow, chain_backups};
-use runner_database::BackupFolder;
+use runner_core::workflow::Workflow;
 use runner_etcd::{EtcdCluster, EtcdLock};
 use runner_host::Recorder;
 use runner_kubernetes::{KubernetesSession, KubernetesSettings};
+use runner_policy::Policy;
+use runner_policy::backups::open_backups;
+use runner_policy::choice::NodePolicy;
+use runner_policy::defaults::Defaults;
+use runner_policy::site::PluginSite;
 use runner_tls::ClientTls;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-use super::certificates;
 use super::launcher::{ChosenLauncher, locate_version_file};
-use super::run_plugins::PluginPlace;
-use super::run_policies::{RunPolicies, split_by_mode};
+use super::plugin_site::choose_kubeconfig;
 use super::trust::Trust;
-use crate::defaults::Defaults;
-use crate::distribution::Distribution;
-use crate::policy::choice::{NodePolicy, PluginInput};
-use crate::policy::chosen_plugin::ChosenPlugin;
-use crate::policy::policy_source::PolicySource;
-use crate::policy::{builtins, large_settings};
+use super::{certificates, journaled_policy};
 use crate::state::MemberState;
 use crate::successor::endpoint::EndpointCheck;
 use crate::successor::platform::ControlPlane;
 use crate::successor::proof::OwedProof;
-
-/// How many backups of a cluster are usually kept.
-const BACKUPS: usize = 3;
-/// How old a backup may usually be for no new one to be made: changes of the members mostly follow each other.
-const NEW_ENOUGH: Duration = Duration::from_secs(10 * 60);
 
 /// The paths and names of everything that a run uses outside of runner.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -55,41 +41,17 @@ pub struct RunConfig {
     /// The members that a restore by hand has left behind. The restored data no longer lists them, and each start asks them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_behind: Vec<Member>,
-    pub plugins: Vec<ChosenPlugin>,
-    #[serde(default)]
-    pub plugin_input: PluginInput,
+    /// This node's policy as the run began with it.
+    #[serde(flatten, with = "journaled_policy")]
+    pub policy: NodePolicy,
     /// The folder for compiled plugins, if any.
     pub plugin_cache: Option<PathBuf>,
-    /// The policy's name and file, for reports.
-    #[serde(default)]
-    pub policy: Option<String>,
-    /// The name and digest of each policy. Earlier releases kept none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub policies: Vec<AppliedPolicy>,
-    /// Where the policies are read again. Earlier releases did not keep it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub policy_source: Option<PolicySource>,
-    /// The node's standing policy, for the cluster's history.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub standing_policy: Option<StandingPolicy>,
-    /// A sentence for each value of the command line that overrides the policy, for reports.
-    #[serde(default)]
-    pub overrides: Vec<String>,
     /// The kubeconfig for plugins that may read Kubernetes objects. `None` uses the one that `KUBECONFIG` names.
     #[serde(default)]
     pub kubeconfig: Option<PathBuf>,
-    /// The profile's name and file, for reports.
-    #[serde(default)]
-    pub profile: Option<String>,
     /// The prefix of the lock's keys. `None` uses the default.
     #[serde(default)]
     pub lock_prefix: Option<String>,
-    /// The backups that are made before the members change.
-    #[serde(default)]
-    pub backup: Option<Backup>,
-    /// Those of further policies.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub more_backups: Vec<Backup>,
     /// The settings for Kubernetes, or `None` if the API is not used.
     #[serde(default)]
     pub kubernetes: Option<KubernetesSettings>,
@@ -117,11 +79,6 @@ pub struct Certificates {
 }
 
 impl RunConfig {
-    /// Whether the run has a policy file or plugins.
-    pub fn has_policy(&self) -> bool {
-        self.policy.is_some() || !self.plugins.is_empty()
-    }
-
     /// Creates the configuration for a member that was started without a join: without plugins and without Kubernetes.
     pub fn of(trust: Trust, launcher: ChosenLauncher) -> Self {
         Self {
@@ -129,19 +86,10 @@ impl RunConfig {
             launcher,
             is_adopted: false,
             left_behind: Vec::new(),
-            plugins: Vec::new(),
-            plugin_input: PluginInput::default(),
+            policy: NodePolicy::default(),
             plugin_cache: None,
-            policy: None,
-            policies: Vec::new(),
-            policy_source: None,
-            standing_policy: None,
-            overrides: Vec::new(),
             kubeconfig: None,
-            profile: None,
             lock_prefix: None,
-            backup: None,
-            more_backups: Vec::new(),
             kubernetes: None,
             endpoint_check: None,
             node_proof: None,
@@ -157,8 +105,7 @@ impl RunConfig {
         warn: impl Fn(&str),
     ) -> Result<(JoinPlan, Self), Failure> {
         let (plan, mut config) = Self::of_state(journal.state())?;
-        builtins::restore_versions(&mut config.plugins, state.folder(), &warn);
-        large_settings::restore(&mut config.plugins, state.folder(), &warn);
+        config.policy.restore_files(state.folder(), warn);
         Ok((plan, config))
     }
 
@@ -237,23 +184,23 @@ impl RunConfig {
             None => lock,
         });
         let change = workflow.change_kind();
-        self.list_policy_notes(change, &defaults.distribution)
-            .iter()
-            .for_each(|note| sink.emit(Event::now(note.to_event())));
-        let place = PluginPlace {
+        let log_dir = self.launcher.log_dir();
+        for note in self.policy.list_notes(change, log_dir.as_deref(), &defaults.distribution) {
+            sink.emit(Event::now(note.to_event()));
+        }
+        let site = PluginSite {
             cluster: Arc::clone(&cluster),
             endpoints: plan.endpoints.clone(),
+            tls: self.trust.tls(),
+            kubeconfig: self.kubeconfig.clone(),
+            reads_nodes: self.policy.input.reads_nodes,
+            own_node: self.kubernetes.as_ref().map(|kubernetes| kubernetes.node.clone()),
+            log_dir,
+            cache_dir: self.plugin_cache.clone(),
             sink: Arc::clone(&sink),
             recorder,
         };
-        let mut settings = self.make_settings();
-        let skipped = self.list_skipped(change, &defaults.distribution);
-        settings.summary.skipped_plugins = skipped.into_iter().map(|plugin| plugin.name.clone()).collect();
-        let guards = self.plugins.iter().filter(|plugin| plugin.is_guard(change, &defaults.distribution));
-        settings.summary.guarding_plugins = guards.map(|plugin| plugin.name.clone()).collect();
-        let plugins = self.load_plugins(place.clone(), &defaults.distribution)?.with_settings(settings);
-        let (policy, monitors) = split_by_mode(&plugins);
-        let policy_feed = Arc::new(RunPolicies::new(self.clone(), plan, change, place, defaults.clone()));
+        let policy = Arc::new(Policy::for_run(self.policy.clone(), plan, change, site, defaults)?);
         let mut trust = self.trust.clone();
         // Those of a check end soon, on purpose.
         trust.cert.take_if(|cert| self.certificates.as_ref().is_some_and(|ours| cert.starts_with(ours.folder.path())));
@@ -267,7 +214,7 @@ impl RunConfig {
             endpoint: self.endpoint_check.clone(),
             successor: self.node_proof.as_ref().map(|proof| proof.open(&plan.run)),
         }));
-        let backups = open_backups(self.backup.iter().chain(&self.more_backups), &cluster);
+        let backups = open_backups(&self.policy.backups, &cluster);
         let complete_event = Arc::new(|event| event);
         Ok(Services {
             cluster,
@@ -275,8 +222,6 @@ impl RunConfig {
             backups,
             lock,
             policy,
-            monitors,
-            policy_feed,
             complete_event,
             first_seen_file: None,
             shown_warnings: Arc::default(),
@@ -310,31 +255,6 @@ impl RunConfig {
         let made = state.copy_intended == Some(DataDir::Absent) && !state.start_intended;
         self.launcher.own_data_dir().map_or(Ok(false), |data_dir| runner_launch::discard_copy(data_dir, made))
     }
-
-    /// Drops the plugins that are built into another program. The undo would only notify them, and must not depend on
-    /// them.
-    pub(crate) fn without_absent(mut self, program: &Distribution, warn: impl Fn(&str)) -> Self {
-        self.plugins.retain(|plugin| match plugin.config(program) {
-            Ok(_) => true,
-            Err(failure) => {
-                warn(&format!("{}; it is not notified of the undo", failure.message));
-                false
-            }
-        });
-        self
-    }
-}
-
-/// Returns the folders for these backups, or `None` if there are none. Touches no file.
-pub(crate) fn open_backups<'a>(
-    backups: impl Iterator<Item = &'a Backup>,
-    cluster: &Arc<EtcdCluster>,
-) -> Option<Arc<dyn Backups>> {
-    chain_backups(backups.map(|backup| {
-        let keep = backup.keep.map_or(BACKUPS, usize::from);
-        let max_age = backup.max_age.map_or(NEW_ENOUGH, |age| age.0);
-        Arc::new(BackupFolder::new(Arc::clone(cluster), backup.folder.clone(), keep, max_age)) as Arc<dyn Backups>
-    }))
 }
 
 /// Creates the run's configuration, without notes.
@@ -342,36 +262,17 @@ pub fn run_config(
     defaults: &Defaults,
     trust: Trust,
     launcher: ChosenLauncher,
-    chosen: NodePolicy,
+    mut policy: NodePolicy,
     kubernetes: Option<KubernetesSettings>,
 ) -> RunConfig {
+    policy.input.reads_nodes = kubernetes.is_some();
     RunConfig {
-        plugins: chosen.plugins,
-        plugin_input: PluginInput { reads_nodes: kubernetes.is_some(), ..chosen.input },
+        policy,
         plugin_cache: defaults.plugin_cache(),
-        policy: name_policies(&chosen.policies),
-        policies: chosen.policies,
-        policy_source: Some(chosen.source),
-        standing_policy: chosen.standing,
-        overrides: chosen.overrides,
-        kubeconfig: kubeconfig(kubernetes.as_ref(), defaults),
+        kubeconfig: choose_kubeconfig(kubernetes.as_ref(), defaults),
         endpoint_check: Some(EndpointCheck::new(kubernetes.as_ref())),
         kubernetes,
-        profile: defaults.profile.as_ref().map(|profile| profile.title()),
         lock_prefix: Some(defaults.lock_prefix.clone()),
-        backup: chosen.backups.first().cloned(),
-        more_backups: chosen.backups.into_iter().skip(1).collect(),
         ..RunConfig::of(trust, launcher)
     }
-}
-
-/// Returns the policies' names and files, for reports.
-fn name_policies(policies: &[AppliedPolicy]) -> Option<String> {
-    let titles: Vec<_> = policies.iter().map(|policy| format!("{} ({})", policy.id.name, policy.file.display())).collect();
-    (!titles.is_empty()).then(|| titles.join(" and "))
-}
-
-/// Returns the kubeconfig for plugins: the one that was chosen for the run itself, else the node's.
-fn kubeconfig(kubernetes: Option<&KubernetesSettings>, defaults: &Defaults) -> Option<PathBuf> {
-    kubernetes.and_then(|settings| settings.kubeconfig.clone()).or_else(|| defaults.kubeconfig())
 }

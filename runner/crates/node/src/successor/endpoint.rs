@@ -8,6 +8,7 @@ use futures::future::{join_all, try_join_all};
 use runner_core::cluster::{Cluster as _, Member, MemberId, View};
 use runner_core::pipeline::Finding;
 use runner_core::refusal::Code;
+use runner_core::url::host;
 use runner_etcd::EtcdCluster;
 use runner_kubernetes::static_pods::{API_SERVER, StaticPod};
 use runner_kubernetes::{Api, ApiError, KubernetesSettings, read_control_plane_endpoint};
@@ -18,7 +19,7 @@ use tokio::time::timeout;
 use super::api_servers::{ApiServer, Endpoint, judge};
 use super::old_node::find_node_name;
 use super::own_node::read_api_port;
-use crate::urls::{host, is_loopback};
+use crate::urls::is_loopback;
 
 /// How long the check may delay a removal. The API server is often away while etcd is unwell.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);

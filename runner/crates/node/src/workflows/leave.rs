@@ -136,7 +136,7 @@ impl Leaving {
             _ => None,
         };
         let parting = if recovered.is_some() { Parting::AfterRecovery } else { parting };
-        if self.member.config.has_policy() && !cluster.has_policy() && parting == Parting::Removal {
+        if self.member.config.policy.has_rules() && !cluster.has_policy() && parting == Parting::Removal {
             host.warn(
                 "this member joined under a policy; its checks, its backup and its notifiers apply here only with --policy",
             );

@@ -64,7 +64,7 @@ pub(crate) async fn undo(state: &MemberState, trust: Trust, host: &dyn Host) -> 
     }
     host.say("this node was reset during an earlier join of its member: first undoing what that join left in the cluster");
     run_config.trust = trust;
-    let run_config = run_config.without_absent(&host.defaults().distribution, |text| host.warn(text));
+    run_config.policy.drop_absent_plugins(&host.defaults().distribution, |text| host.warn(text));
     match execute_run(Operation::Rollback, plan, &run_config, journal, state, host).await? {
         Outcome::RolledBackOnRequest | Outcome::Overtaken => Ok(()),
         other => Err(Failure::new(other, "the earlier join could not be undone; the messages above say why")),

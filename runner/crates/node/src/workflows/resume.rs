@@ -5,12 +5,12 @@ use runner_core::close::{self, NodeFiles as _};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome};
 use runner_core::runner;
 use runner_launch::UNFINISHED;
+use runner_policy::profile_rules;
+use runner_policy::resumption::GivenPolicy;
 
 use super::join::execute_run;
 use super::reset::{RunFiles, print_notice};
 use crate::host::Host;
-use crate::policy::profile_rules;
-use crate::setup::resumed_policy::{self, GivenPolicy};
 use crate::setup::run_config::RunConfig;
 use crate::state::{MemberState, StateDir};
 use crate::urls::endpoint;
@@ -70,7 +70,7 @@ pub async fn run(args: &WhichRun, policy: Option<GivenPolicy>, host: &dyn Host) 
     }
     let judged = journal.state().promoted || journal.state().undo_intended;
     if operation == Operation::Resume && !judged {
-        profile_rules::check_resumed(host.defaults(), &run_config.plugins)?;
+        profile_rules::check_resumed(host.defaults(), &run_config.policy.plugins)?;
     }
     if let Some(lost) = run_config.trust.lost() {
         let notify = |notice| print_notice(host, notice);
@@ -78,8 +78,8 @@ pub async fn run(args: &WhichRun, policy: Option<GivenPolicy>, host: &dyn Host) 
         return close::close_without_certificate(operation, &lost, &plan, &mut journal, &files, &notify).await;
     }
     match policy {
-        Some(policy) => resumed_policy::apply(policy, &mut run_config, journal.state(), host.defaults())?,
-        None => run_config = run_config.without_absent(&host.defaults().distribution, |text| host.warn(text)),
+        Some(policy) => run_config.notes.extend(run_config.policy.resume(policy, journal.state(), host.defaults())?),
+        None => run_config.policy.drop_absent_plugins(&host.defaults().distribution, |text| host.warn(text)),
     }
     execute_run(operation, plan, &run_config, journal, &state, host).await
 }

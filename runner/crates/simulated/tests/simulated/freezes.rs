@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::change::ChangeKind;
-use runner_core::pipeline::{AddedRules, Finding, Gate, JoinLock as _, Operation, Replaced, Verdict};
+use runner_core::pipeline::{Finding, Gate, JoinLock as _, Operation, Replaced, Verdict};
 use runner_core::policy_keys::StoredPolicy;
 use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
 use runner_core::terms::{OnApprovalTimeout, Outcome};
 use runner_core::workflow::{RemovalCondition, plan_removal};
+use runner_simulated::policy::{StoredRules, Verdicts};
 use runner_simulated::watch::watch_until_promotion;
-use runner_simulated::world::{VERSIONS, Verdicts, World, closed, virtually};
+use runner_simulated::world::{VERSIONS, World, closed, virtually};
 use runner_simulated::{Faults, Incident, MutationKind, Simulation};
 use runner_watch::WatchSettings;
 use tokio::time::sleep;
@@ -111,7 +112,7 @@ impl Way {
             world.forget_the_run();
         }
         judge_everything(world.verdicts());
-        // A run has begun once it has described its change.
+        // A run has begun once its policy has seen its change.
         world.verdicts().change.lock().unwrap().run.clear();
         world
     }
@@ -154,7 +155,7 @@ impl Freeze {
             Self::Stored | Self::StoredMeanwhile(_) => {
                 let freeze = Arc::new(Verdicts { findings: vec![closed()].into(), ..Verdicts::default() });
                 judge_everything(&freeze);
-                let mut rules = AddedRules::default();
+                let mut rules = StoredRules::default();
                 *(if is_overridden { &mut rules.monitors } else { &mut rules.judges }) = vec![freeze];
                 store(plugins, simulation, rules);
             }
@@ -169,7 +170,7 @@ fn name_policy(name: &str) -> PolicyId {
     PolicyId::new(name.to_owned(), format!("sha256:{name}"))
 }
 
-fn store(plugins: &Verdicts, simulation: &Simulation, rules: AddedRules) {
+fn store(plugins: &Verdicts, simulation: &Simulation, rules: StoredRules) {
     *plugins.stored.lock().unwrap() = rules;
     let policy = StoredPolicy::new(name_policy("freeze"), String::new(), Default::default());
     simulation.edit_policy_keys(|keys| keys.with_stored(&policy, true).unwrap());
@@ -321,7 +322,7 @@ fn a_deleted_policy_ends_the_wait_for_its_approval() {
     let world = Way::Join.set_up();
     let wait = Verdict::Wait { reason: "no ticket".to_owned(), retry_after: Some(Duration::from_secs(1)) };
     let judges = Arc::new(Verdicts { promotion: vec![wait; 1000].into(), ..Verdicts::default() });
-    store(world.verdicts(), &world.simulation, AddedRules { judges: vec![judges], ..AddedRules::default() });
+    store(world.verdicts(), &world.simulation, StoredRules { judges: vec![judges], ..StoredRules::default() });
     let delete = async {
         sleep(Duration::from_secs(60)).await;
         assert_eq!(world.simulation.members().learners().count(), 1);
@@ -338,7 +339,7 @@ fn a_replacement_that_is_resumed_after_its_removal_asks_the_stored_promotion_rul
     delay_approval(&world, 1);
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Stuck);
     let judges = Verdicts { promotion: vec![Verdict::Reject { reason: "no".to_owned() }].into(), ..Verdicts::default() };
-    store(world.verdicts(), &world.simulation, AddedRules { judges: vec![Arc::new(judges)], ..AddedRules::default() });
+    store(world.verdicts(), &world.simulation, StoredRules { judges: vec![Arc::new(judges)], ..StoredRules::default() });
 
     assert_eq!(virtually(world.run(Operation::Resume)).outcome, Outcome::PluginRefused, "{}", world.story());
     assert_eq!(virtually(world.run(Operation::Resume)).outcome, Outcome::Joined);
@@ -349,7 +350,7 @@ fn a_deleted_or_relaxed_gate_frees_a_replacement_that_has_removed_its_voter() {
     for (further, is_deleted) in [(None, true), (Some("other"), true), (Some("freeze"), false)] {
         let world = Way::ReplaceDown.set_up();
         let gate = Some(Gate { stability: Duration::from_secs(7200), ..Gate::default() });
-        store(world.verdicts(), &world.simulation, AddedRules { gate, ..AddedRules::default() });
+        store(world.verdicts(), &world.simulation, StoredRules { gate, ..StoredRules::default() });
         let edit = async {
             sleep(Duration::from_secs(50)).await;
             assert_eq!(world.simulation.members().voters().count(), 2);

@@ -38,7 +38,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let mut change = store.change()?;
     let candidate = Candidate::fetch(&args.source, &spec, &progress(context)).await.map_err(|error| {
         let failure = runner_core::pipeline::Failure::from(error);
-        runner_node::policy::builtins::suggest(failure.problem, &args.source.to_string()).into_failure(failure.outcome)
+        runner_policy::builtins::suggest(failure.problem, &args.source.to_string()).into_failure(failure.outcome)
     })?;
     let entry = &candidate.entry;
     if let Some(old) = change.lock().get(&entry.name) {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use runner_core::pipeline::Failure;
 use runner_host as plugins;
 use runner_host::{About, Builtin};
-use runner_node::policy::{plugin_entries, resolver};
+use runner_policy::{plugin_entries, resolver};
 
 use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};

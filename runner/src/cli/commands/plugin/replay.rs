@@ -10,8 +10,8 @@ use runner_core::{runner, user_file};
 use runner_devkit::recording;
 use runner_devkit::recording::{Recorded, RecordedPlugin, Recording, read, replay, scenarios};
 use runner_host::{Builtin, StandalonePlugin, digest_of};
-use runner_node::policy::builtins;
 use runner_node::state::{RecordingFile, StateDir};
+use runner_policy::builtins;
 use serde::Serialize;
 
 use crate::cli::args::state::StateArgs;

@@ -11,8 +11,8 @@ use runner_devkit::authoring::Project;
 use runner_devkit::scenario::{Difference, Report, Scenario, Subject};
 use runner_devkit::{authoring, scenario};
 use runner_host::{PluginSource, Role, StandalonePlugin};
-use runner_node::policy::resolver::{self, Located};
-use runner_node::policy::rule_files::RuleFiles;
+use runner_policy::resolver::{self, Located};
+use runner_policy::rule_files::RuleFiles;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
-use runner_node::policy::bundled::{self, PendingFile};
-use runner_node::policy::signed::PolicySupply;
+use runner_policy::bundled::{self, PendingFile};
+use runner_policy::signed::PolicySupply;
 use runner_supply::{Candidate, Difference, Digest, Loaded, Lock, PolicyBundle, SupplyError};
 use serde_json::json;
 use similar::TextDiff;

@@ -7,8 +7,8 @@ use runner_core::change::ChangeKind;
 use runner_core::pipeline::Failure;
 use runner_core::policy_keys::StoredPolicy;
 use runner_core::terms::Word as _;
-use runner_node::paths::absolute;
-use runner_node::policy::cluster_policies::{explain_missing_grant, pack};
+use runner_policy::cluster_policies::{explain_missing_grant, pack};
+use runner_policy::paths::absolute;
 use serde_json::json;
 
 use super::review::{describe_difference, list_surprises};

@@ -1,6 +1,6 @@
 //! `runner policy pull`
 
-use runner_node::policy::signed::Obtained;
+use runner_policy::signed::Obtained;
 use runner_supply::Reference;
 use serde_json::json;
 

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
 use runner_core::runner;
-use runner_node::paths::absolute;
-use runner_node::policy::signed::PackedPolicy;
+use runner_policy::paths::absolute;
+use runner_policy::signed::PackedPolicy;
 use runner_supply::{Reference, SigningKey};
 use serde_json::json;
 

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
 use runner_core::runner;
 use runner_core::text::{one_line, quote_for_shell};
-use runner_node::defaults::Defaults;
-use runner_node::policy::profile_rules::find_in_profile;
-use runner_node::policy::signed::PolicySupply;
+use runner_policy::defaults::Defaults;
+use runner_policy::profile_rules::find_in_profile;
+use runner_policy::signed::PolicySupply;
 use runner_supply::Reference;
 use similar::TextDiff;
 

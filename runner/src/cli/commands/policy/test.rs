@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use runner_config::capabilities::NoCapabilities;
 use runner_core::event::NullSink;
-use runner_core::pipeline::{Failure, PolicyEngine};
+use runner_core::pipeline::Failure;
 use runner_devkit::scenario;
 use runner_devkit::scenario::{PolicyPlugin, Report, Scenario, Subject};
 use runner_host::{Loading, PluginConfig, Plugins, StandalonePlugin};
-use runner_node::defaults::Defaults;
-use runner_node::policy::chosen_plugin::ChosenPlugin;
+use runner_policy::chosen_plugin::ChosenPlugin;
+use runner_policy::defaults::Defaults;
 
 use crate::cli::args::scenario::{ScenarioArgs, show_report};
 use crate::cli::args::store::StoreArgs;

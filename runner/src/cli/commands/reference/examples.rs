@@ -11,7 +11,7 @@ use runner_config::kubeadm::{Documents, NodeKind};
 use runner_config::policy::PolicyFile;
 use runner_config::profile::ProfileFile;
 use runner_config::trust::TrustFile;
-use runner_node::defaults::Defaults;
+use runner_policy::defaults::Defaults;
 
 use crate::cli::args::kubeadm_line;
 use crate::cli::{Cli, command};

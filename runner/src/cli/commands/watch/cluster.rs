@@ -12,9 +12,9 @@ use runner_core::pipeline::{Failure, Interrupt, JoinPlan, NodeSource, Outcome, P
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_etcd::EtcdLock;
 use runner_kubernetes::{KubernetesSettings, NodeReader};
-use runner_node::policy::set::Files;
-use runner_node::setup::rehearsal::Stage;
 use runner_node::setup::trust::Trust;
+use runner_policy::rehearsal::Stage;
+use runner_policy::set::Files;
 use runner_report::Printer;
 use runner_telemetry::WatchMetrics;
 use runner_tls::pki;
@@ -161,9 +161,8 @@ impl Host for ClusterHost {
         let files = if is_forced { Files::Read } else { Files::ReadIfChanged };
         let Some(today) = Box::pin(before.refresh(stored, files, &progress(&self.context))).await? else { return Ok(None) };
         if today.policies.sources.own.policies != before.policies.sources.own.policies {
-            let config = today.configure(None);
-            let place = config.make_quiet_place(today.endpoints.clone())?;
-            Box::pin(config.load_usable(ChangeKind::Promote, place, &self.context.defaults.distribution)).await?;
+            let (own, site) = (&today.policies.sources.own, today.open_site(today.endpoints.clone())?);
+            Box::pin(own.try_loading(ChangeKind::Promote, &site, &self.context.defaults.distribution)).await?;
         }
         describe_policy(today).map(Some)
     }
@@ -188,19 +187,15 @@ impl Host for ClusterHost {
     }
 
     fn load_notifiers(&self, promotions: &Promotions, occasion: Occasion) -> Result<Arc<dyn PolicyEngine>, Problem> {
-        let program = &self.context.defaults.distribution;
-        let mut config = promotions.configure(None);
-        config.plugins.extend(promotions.policies.of_cluster.plugins.clone());
-        let config = config.select_notifiers(occasion, program);
-        let loaded =
-            config.make_quiet_place(promotions.endpoints.clone()).and_then(|place| config.load_plugins(place, program));
+        let site = promotions.open_site(promotions.endpoints.clone());
+        let loaded = site.and_then(|site| promotions.policies.load_notifiers(occasion, site, &self.context.defaults));
         Ok(Arc::new(loaded.map_err(|failure| failure.problem)?))
     }
 
     async fn rehearse(&self, promotions: &Promotions, client: &dyn Cluster, view: &View, keys: &PolicyKeys) -> Rehearsal {
         let _turn = REHEARSAL_TURN.lock().await;
         let stage = Stage { client, view, keys, set: &promotions.policies, is_quick: false, at: None };
-        let rehearsal = promotions.configure(None).rehearse(stage, &self.context.defaults.distribution).await;
+        let rehearsal = stage.rehearse(|| promotions.open_site(view.endpoints()), &self.context.defaults).await;
 
         let answer = |initiator| Some((initiator, rehearsal.is_allowed(initiator)?));
         let refusals = describe_repairs(&rehearsal).into_iter().filter(|(_, is_refused)| *is_refused).map(|(text, _)| text);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use runner_config::policy::{HumanDuration, Watch};
 use runner_core::pipeline::{Failure, Selector};
-use runner_node::policy::effective::WatchFlags;
+use runner_policy::effective::WatchFlags;
 use runner_telemetry::WatchMetrics;
 
 use self::cluster::Watched;

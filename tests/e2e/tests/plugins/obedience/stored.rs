@@ -3,8 +3,8 @@
 use etcd_client::AlarmType;
 use runner_core::refusal::Code;
 use runner_harness::{Finished, SOON, Spawned, Stage, Tls, newest};
-use runner_node::policy::cluster_policies::pack;
 use runner_node::workflows::policy_edit::PolicyEditor;
+use runner_policy::cluster_policies::pack;
 use serde_json::Value;
 
 use super::{FREEZE, SUMMARY, assert_says, make_command, run, show, start, wait_for_words, write_policy};

@@ -5,6 +5,5 @@ pub(super) mod launcher;
 pub(super) mod lock;
 pub(super) mod platform;
 pub(super) mod policy_engine;
-pub(super) mod policy_feed;
 pub(super) mod services;
 pub(crate) mod successor;

@@ -1,4 +1,4 @@
-//! The plugins, as a trait that does not depend on WebAssembly.
+//! The policy and its plugins, as a trait that does not depend on WebAssembly.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,15 +8,16 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::Problem;
-use crate::change::{Change, ChangeContext, ChangeKind, Notice, Occasion, PolicyInput};
+use crate::call_facts::CallFacts;
+use crate::change::{Change, Notice};
 use crate::cluster::{MemberId, View};
 use crate::decision::describe_finding;
 use crate::event::EventKind;
 use crate::event::{Event, Usage};
-use crate::metrics::{MetricQuery, MetricsWindow};
-use crate::pipeline::Waiver;
+use crate::pipeline::{Backups, Gate, Waiver};
+use crate::policy_keys::StoredEntry;
 use crate::summary::{PolicySummary, UnusablePlugin};
-use crate::terms::{FailurePolicy, FaultKind, Severity, VerdictKind};
+use crate::terms::{FailurePolicy, FaultKind, Mode, Severity, VerdictKind};
 
 /// The joining member, as planned.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -144,57 +145,71 @@ pub struct Answer<T> {
     pub usage: Usage,
 }
 
-/// The plugins, asked by role. Implementations report loading, logs and notes through their own event sink; the caller
-/// reports the verdicts.
+/// What the loading of a policy's plugins has shown.
+#[derive(Default)]
+pub struct Readiness {
+    /// The plugins that could not be loaded.
+    pub unusable: Vec<UnusablePlugin>,
+    /// The plugins that have loaded with an error in a rule.
+    pub mistakes: Vec<UnusablePlugin>,
+    /// Whether a notifier has loaded.
+    pub has_notifier: bool,
+}
+
+/// The result of [`PolicyEngine::refresh`].
+pub struct Refreshed {
+    /// The policy that applies from now on.
+    pub policy: Arc<dyn PolicyEngine>,
+    /// What its new rules mean for the run, or `None` if the rules are the same.
+    pub update: Option<PolicyUpdate>,
+    /// Why this node's files cannot be used, if they were read.
+    pub file_error: Option<Problem>,
+}
+
+/// What a run takes over when its policy changes. A value that is `None` stays as it is.
+#[derive(Default)]
+pub struct PolicyUpdate {
+    /// The gate of all policies together.
+    pub gate: Option<Gate>,
+    /// How long the run waits for an approval.
+    pub approval_timeout: Option<Duration>,
+    /// The backups of all policies together.
+    pub backups: Option<Arc<dyn Backups>>,
+    /// What the run reports about the update.
+    pub notes: Vec<Finding>,
+}
+
+/// All policies that apply to a command, with their plugins.
+///
+/// Implementations report loading, logs and notes through their own event sink. The caller reports the verdicts.
 #[async_trait]
 pub trait PolicyEngine: Send + Sync {
-    /// Waits until every plugin is loaded and has accepted its settings. May be called again; later calls are free.
-    async fn ready(&self) -> Result<(), Problem>;
+    /// Returns what is known without a call to a plugin.
+    fn summary(&self) -> &PolicySummary;
 
-    /// Asks all health checks concurrently.
-    async fn check(&self, view: &Arc<View>, newcomer: &Newcomer) -> Vec<Answer<Vec<Finding>>>;
+    /// Returns the policy under these stored ones. With `reads_files`, also reads this node's files if they have changed.
+    async fn refresh(self: Arc<Self>, change: &Change, stored: &[StoredEntry], reads_files: bool) -> Refreshed;
 
-    /// Asks all promotion criteria concurrently. `window` is oldest first and never empty.
-    async fn evaluate(&self, view: &Arc<View>, candidate: MemberId, window: &Arc<[Sample]>) -> Vec<Answer<Verdict>>;
+    /// Waits until the plugins are loaded. Later calls return at once.
+    async fn wait_until_loaded(&self, change: &Change) -> Readiness;
 
-    /// Passes the events to all notifiers concurrently.
-    async fn notify(&self, events: &[Event]) -> Vec<Answer<()>>;
+    /// Calls the health checks of this mode concurrently.
+    async fn check(&self, mode: Mode, facts: &CallFacts, view: &Arc<View>, newcomer: &Newcomer)
+    -> Vec<Answer<Vec<Finding>>>;
 
-    /// Returns what the plugins are given besides the cluster.
-    fn input(&self) -> PolicyInput;
+    /// Calls the promotion plugins of this mode concurrently. `window` is oldest first and never empty.
+    async fn evaluate(
+        &self,
+        mode: Mode,
+        facts: &CallFacts,
+        view: &Arc<View>,
+        candidate: MemberId,
+        window: &Arc<[Sample]>,
+    ) -> Vec<Answer<Verdict>>;
 
-    /// Says which change the following questions are about.
-    fn set_change(&self, change: &Arc<Change>);
-
-    /// Says who makes that change, and what came before it. Each plugin also gets its own part of the metrics.
-    fn set_context(&self, context: &Arc<ChangeContext>, metrics: &MetricsWindow);
-
-    /// Returns what the plugins want to know about the members' metrics.
-    fn list_metrics(&self) -> Vec<MetricQuery>;
-
-    /// Waits until the plugins are loaded, and returns whether one of them is a notifier that reads the facts.
-    async fn has_notifier(&self) -> bool;
-
-    /// Whether some plugin may be asked about a change of this kind.
-    fn is_asked_about(&self, change: ChangeKind) -> bool;
-
-    /// Whether some notifier may want to be told on this occasion.
-    fn is_told(&self, occasion: Occasion) -> bool;
-
-    /// Passes the events so far, and then the notice, to the notifiers that want it.
-    async fn send_notice(&self, events: &[Event], notice: &Notice) -> Vec<Answer<()>>;
-
-    /// Returns which policies the plugins come from.
-    fn summarize(&self) -> PolicySummary;
-
-    /// Waits until the plugins are loaded, and returns those that cannot be used.
-    async fn list_unusable(&self, change: ChangeKind) -> Vec<UnusablePlugin>;
-
-    /// Waits until the plugins are loaded, and returns those that have loaded with a mistake in a rule.
-    async fn list_mistakes(&self, change: ChangeKind) -> Vec<UnusablePlugin>;
-
-    /// Waits until the plugins are loaded, and returns whether any of them can be called.
-    async fn is_partly_ready(&self) -> bool;
+    /// Passes the events and then the notice to the notifiers that want it. Without a notice, the last event ends a run.
+    /// The mode does not matter, because no notifier can influence a run.
+    async fn notify(&self, facts: &CallFacts, events: &[Event], notice: Option<&Notice>) -> Vec<Answer<()>>;
 }
 
 impl Verdict {

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicUsize;
 
 use crate::cluster::Cluster;
 use crate::event::{Event, EventSink};
-use crate::pipeline::{Backups, JoinLock, Launcher, Platform, PolicyEngine, PolicyFeed};
+use crate::pipeline::{Backups, JoinLock, Launcher, Platform, PolicyEngine};
 
 /// Everything outside the pipeline that a run uses.
 #[derive(Clone)]
@@ -19,12 +19,8 @@ pub struct Services {
     pub backups: Option<Arc<dyn Backups>>,
     /// The lock that lets only one run join at a time.
     pub lock: Arc<dyn JoinLock>,
-    /// The plugins whose answers are enforced.
+    /// The policy. The run replaces it with each refresh.
     pub policy: Arc<dyn PolicyEngine>,
-    /// The plugins in monitor mode, whose answers are only reported. `None` if there are none.
-    pub monitors: Option<Arc<dyn PolicyEngine>>,
-    /// What the policies add to those plugins during the run.
-    pub policy_feed: Arc<dyn PolicyFeed>,
     /// Writes this invocation's flags into the commands of an event, before notifiers get the event.
     pub complete_event: Arc<dyn Fn(Event) -> Event + Send + Sync>,
     /// Where this node notes when it first saw a change that the history lacks, if anywhere.

@@ -1,9 +1,6 @@
 //! The step announce: tells the notifiers how the run ended. It never takes longer than its time limit, and never
 //! changes the run's outcome.
 
-use std::sync::Arc;
-
-use futures::future::join_all;
 use tokio::time::Instant;
 
 use crate::event::{Event, EventKind};
@@ -27,16 +24,11 @@ pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
     let _ = cancel.run_until_cancelled(tokio::time::timeout(limit / 3, describe_end(run))).await;
     let mut events = run.reports.events.clone();
     events.push((run.services.complete_event)(finished.clone()));
-    let engines: Vec<_> = run.engines().map(Arc::clone).collect();
-    // A notifier in monitor mode is called like any other, because no notifier can influence the run.
-    let told = join_all(engines.iter().map(async |engine| match engine.is_partly_ready().await {
-        true => engine.notify(&events).await,
-        false => Vec::new(),
-    }));
+    let told = run.services.policy.notify(&run.facts, &events, None);
     let answers = tokio::select! {
         biased;
         () = cancel.cancelled() => None,
-        answers = tokio::time::timeout_at(until, told) => answers.ok().map(|answers| answers.concat()),
+        answers = tokio::time::timeout_at(until, told) => answers.ok(),
     };
     for answer in earlier.into_iter().chain(answers).flatten() {
         let (verdict, reason) = match (&answer.result, answer.failure_policy) {

@@ -90,13 +90,9 @@ pub(super) async fn ask_round(run: &mut Run, view: &Arc<View>, id: MemberId) -> 
     describe_change(run, view).await?;
     let window: Arc<[Sample]> = run.member.window.to_vec().into();
     findings::tell_monitored(run, Duration::ZERO).await;
-    let monitors = run.monitors().map(Arc::clone).collect();
-    let grace = run.reports.monitored.ask_promotion(monitors, view, id, &window);
+    let grace = run.reports.monitored.ask_promotion(&run.services.policy, &run.facts, view, id, &window);
 
-    let mut answers = Vec::new();
-    for judge in run.judges().cloned().collect::<Vec<_>>() {
-        answers.extend(judge.evaluate(view, id, &window).await);
-    }
+    let answers = run.services.policy.evaluate(Mode::Enforce, &run.facts, view, id, &window).await;
     let rulings: Vec<_> = answers.into_iter().map(|answer| Ruling::of_promotion(answer, Mode::Enforce)).collect();
     rulings.iter().for_each(|ruling| findings::tell_ruling(run, ruling));
     findings::tell_monitored(run, grace).await;
@@ -110,7 +106,8 @@ fn choose_timeout(run: &Run) -> Duration {
 
     let planned = run.plan.timeouts.approval;
     let is_own = run.workflow.initiator_kind() == InitiatorKind::Watcher || planned == Timeouts::default().approval;
-    let windows = run.judges().flat_map(|judge| judge.list_metrics()).map(|query| query.window + MARGIN);
+    let queries = run.policy().select(Mode::Enforce).flat_map(|plugin| plugin.metrics.values());
+    let windows = queries.map(|query| query.window + MARGIN);
     windows.filter(|_| is_own).fold(planned, Duration::max)
 }
 

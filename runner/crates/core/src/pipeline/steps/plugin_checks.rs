@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use futures::future::join_all;
-
 use super::policy;
 use crate::Problem;
 use crate::change::ChangeKind;
@@ -12,7 +10,7 @@ use crate::cluster::View;
 use crate::decision::{Ruling, conclude_checks};
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
-use crate::pipeline::{Answer, Failure, Finding, Newcomer, PolicyEngine, monitor, repair};
+use crate::pipeline::{Answer, Failure, Finding, Newcomer, monitor, repair};
 use crate::refusal::Code;
 use crate::runner;
 use crate::summary::UnusablePlugin;
@@ -31,33 +29,29 @@ pub(super) struct Answers {
 /// Starts to ask the plugins in monitor mode. Returns the question to the enforced ones, which
 /// does not borrow the run, so that other checks can run beside it.
 pub(super) fn ask(run: &mut Run, view: &View) -> impl Future<Output = Answers> + use<> {
-    let kind = run.workflow.change_kind();
     let is_needed = run.is_judged(view);
     let can_wait = !policy::is_overridden(run) && !may_be_needed(run, view);
     let (view, newcomer) = describe_question(run, view);
-    let is_asked = |engine: &&Arc<dyn PolicyEngine>| is_needed && engine.is_asked_about(kind);
-    let monitors = run.monitors().filter(is_asked).map(Arc::clone).collect();
-    run.reports.monitored.ask_checks(monitors, &view, &newcomer);
+    let (policy, facts, change) = (Arc::clone(&run.services.policy), run.facts.clone(), run.change());
+    if is_needed {
+        run.reports.monitored.ask_checks(&policy, &facts, &view, &newcomer);
+    }
 
-    // A plugin without a say stops only a change that can wait, and only if the run began with that plugin.
-    let mut engines = vec![(Arc::clone(&run.services.policy), can_wait)];
-    engines.extend(run.rules.judges.iter().map(|engine| (Arc::clone(engine), false)));
-    engines.extend(run.monitors().map(|engine| (Arc::clone(engine), can_wait)));
-    let judges: Vec<_> = run.judges().filter(is_asked).map(Arc::clone).collect();
     async move {
         let (mut stopping, mut left_out): (Vec<Problem>, Vec<Problem>) = (Vec::new(), Vec::new());
-        for (engine, must_be_whole) in engines {
-            for UnusablePlugin { problem, has_say } in engine.list_unusable(kind).await {
-                let problems = if has_say || must_be_whole { &mut stopping } else { &mut left_out };
-                if !problems.contains(&problem) {
-                    problems.push(problem);
-                }
+        for UnusablePlugin { problem, has_say, is_required } in policy.wait_until_loaded(&change).await.unusable {
+            let problems = if has_say || (is_required && can_wait) { &mut stopping } else { &mut left_out };
+            if !problems.contains(&problem) {
+                problems.push(problem);
             }
         }
         if let Some(problem) = stopping.into_iter().reduce(Problem::and) {
             return Answers { left_out: Err(problem), answers: Vec::new() };
         }
-        let answers = join_all(judges.iter().map(|judge| judge.check(&view, &newcomer))).await.concat();
+        let mut answers = Vec::new();
+        if is_needed && policy.summary().asks(Mode::Enforce, &change) {
+            answers = policy.check(Mode::Enforce, &facts, &view, &newcomer).await;
+        }
         Answers { left_out: Ok(left_out), answers }
     }
 }
@@ -72,13 +66,11 @@ fn may_be_needed(run: &Run, view: &View) -> bool {
 pub(super) async fn repeat(run: &mut Run, view: &View) -> Result<(), Failure> {
     refuse_mistakes(run, view).await?;
     let (view, newcomer) = describe_question(run, view);
-    let kind = run.workflow.change_kind();
-    let judges: Vec<_> = run.judges().filter(|judge| judge.is_asked_about(kind)).map(Arc::clone).collect();
-    let answers = run.unless_interrupted(join_all(judges.iter().map(|judge| judge.check(&view, &newcomer)))).await?;
+    let answers = run.unless_interrupted(run.services.policy.check(Mode::Enforce, &run.facts, &view, &newcomer)).await?;
     let is_first_answer = run.checks.answered_at.replace(Moment::present()).is_none();
 
     let judge = |answer| Ruling::of_check(answer, Mode::Enforce, &view.list(), clock::now());
-    let rulings: Vec<_> = answers.into_iter().flatten().map(judge).collect();
+    let rulings: Vec<_> = answers.into_iter().map(judge).collect();
     for ruling in rulings.iter().filter(|ruling| is_first_answer || ruling.verdict != VerdictKind::Pass) {
         findings::tell_ruling(run, ruling);
     }
@@ -103,7 +95,7 @@ fn describe_question(run: &Run, view: &View) -> (Arc<View>, Newcomer) {
 
 /// Fails if a plugin cannot be used. A repair or an override only gets a warning, unless the plugin has a say in the change.
 pub(super) fn require_usable(run: &mut Run, answers: Answers) -> Result<Vec<Answer<Vec<Finding>>>, Failure> {
-    run.checks.is_unadmitted |= answers.left_out.is_err() && !run.rules.judges.is_empty();
+    run.checks.is_unadmitted |= answers.left_out.is_err() && run.policy().has_added_rules;
     let left_out = answers.left_out.map_err(|problem| problem.into_failure(Outcome::BadInput));
     let left_out = left_out.map_err(|it| if policy::is_overridden(run) { it } else { policy::offer_override(run, it) })?;
     for problem in left_out {
@@ -121,9 +113,8 @@ async fn refuse_mistakes(run: &mut Run, view: &View) -> Result<(), Failure> {
     if !run.is_judged(view) {
         return Ok(());
     }
-    let kind = run.workflow.change_kind();
-    let mistakes = join_all(run.engines().map(|engine| engine.list_mistakes(kind))).await.into_iter().flatten();
-    let (stopping, others): (Vec<_>, Vec<_>) = mistakes.partition(|plugin| plugin.has_say);
+    let mistakes = run.services.policy.wait_until_loaded(&run.change()).await.mistakes;
+    let (stopping, others): (Vec<_>, Vec<_>) = mistakes.into_iter().partition(|plugin| plugin.has_say);
     for plugin in others {
         policy::warn_once(run, Code::PolicyUnusable.name(), &plugin.problem.message);
     }

@@ -12,7 +12,7 @@ use crate::Problem;
 use crate::change::InitiatorKind;
 use crate::cluster::{MemberId, View};
 use crate::history::{MemberRequest, MemberRole};
-use crate::pipeline::describe::{describe_change, publish};
+use crate::pipeline::describe::{describe_change, update_facts};
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::removal::Decision;
@@ -21,6 +21,7 @@ use crate::pipeline::run::state::Due;
 use crate::pipeline::step::Action as _;
 use crate::pipeline::{Failure, Refreshed, backup, history, recent_history, repair};
 use crate::refusal::Code;
+use crate::terms::Mode;
 
 /// How long the health checks' answers count as fresh.
 pub(super) const MAX_ANSWER_AGE: Duration = Duration::from_secs(1);
@@ -53,9 +54,8 @@ pub(super) async fn confirm(run: &mut Run, view: &View) -> Result<bool, Failure>
     let has_new_rules = admit(run, view).await?;
     let has_new_history = recent_history::refresh(run, view).await?;
 
-    let kind = run.workflow.change_kind();
     let is_fresh = run.checks.answered_at.is_some_and(|at| at.elapsed() <= MAX_ANSWER_AGE);
-    if !is_fresh && run.judges().any(|engine| engine.is_asked_about(kind)) {
+    if !is_fresh && run.policy().asks(Mode::Enforce, &run.change()) {
         describe_change(run, view).await?;
         plugin_checks::repeat(run, view).await?;
     }
@@ -80,12 +80,9 @@ pub(super) async fn admit(run: &mut Run, view: &View) -> Result<bool, Failure> {
     let (has_changed, file_error) = refresh(run, is_judged).await;
 
     let mut refusals = Vec::from_iter(file_error.map(|problem| Failure::refusal(Code::PolicyUnusable, problem)));
-    refusals.extend(run.rules.unusable.clone());
+    refusals.extend(run.policy().unusable.clone());
     match keys {
-        Ok(keys) if is_judged => {
-            let applied: Vec<_> = run.judges().flat_map(|engine| engine.summarize().policies).collect();
-            refusals.extend(keys.find_objection(&applied));
-        }
+        Ok(keys) if is_judged => refusals.extend(keys.find_objection(&run.policy().policies)),
         Ok(_) => {}
         Err(failure) => refusals.push(Failure::refusal(Code::PolicyRequired, failure.problem)),
     }
@@ -120,28 +117,30 @@ pub(super) async fn follow(run: &mut Run, reads_files: bool) -> bool {
 /// Puts the run under today's policies. Returns whether they have changed, and why the files cannot be used.
 async fn refresh(run: &mut Run, reads_files: bool) -> (bool, Option<Problem>) {
     let stored = run.checks.stored.as_ref().map_or(&[][..], |(stored, _)| stored);
-    let Refreshed { rules, mut file_error } = run.services.policy_feed.refresh(stored, reads_files).await;
+    let Refreshed { policy, update, mut file_error } =
+        Arc::clone(&run.services.policy).refresh(&run.change(), stored, reads_files).await;
+    run.services.policy = policy;
     if let Some(problem) = &mut file_error {
         problem.message.insert_str(0, "the policy has changed since the run began, and cannot be used: ");
     }
-    let Some(rules) = rules else { return (false, file_error) };
+    let Some(update) = update else { return (false, file_error) };
 
-    run.plan.gate = rules.gate.unwrap_or(run.plan.gate);
-    run.plan.timeouts.approval = rules.approval_timeout.unwrap_or(run.plan.timeouts.approval);
-    if rules.backups.is_some() {
-        run.services.backups.clone_from(&rules.backups);
+    run.plan.gate = update.gate.unwrap_or(run.plan.gate);
+    run.plan.timeouts.approval = update.approval_timeout.unwrap_or(run.plan.timeouts.approval);
+    if update.backups.is_some() {
+        run.services.backups = update.backups;
         run.backed_up = None;
         run.checks.due = run.checks.due.max(Due::Backup);
     }
-    findings::tell_all(run, &rules.notes, &mut Counts::default());
-    run.rules = rules;
+    findings::tell_all(run, &update.notes, &mut Counts::default());
     run.checks.answered_at = None;
-    publish(run, run.view.as_deref());
+    let view = run.view.clone();
+    update_facts(run, view.as_deref());
     (true, file_error)
 }
 
 pub(super) fn is_overridden(run: &Run) -> bool {
-    run.services.policy.input().override_reason.is_some()
+    run.policy().input.override_reason.is_some()
 }
 
 pub(super) fn warn_once(run: &mut Run, code: &str, message: &str) {

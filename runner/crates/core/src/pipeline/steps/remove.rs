@@ -6,7 +6,7 @@ use super::{plugin_checks, policy};
 use crate::change::Notice;
 use crate::cluster::Member;
 use crate::pipeline::backoff::observed;
-use crate::pipeline::describe::{describe_change, publish};
+use crate::pipeline::describe::{describe_change, update_facts};
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::plan::workflow::RemovalCondition;
 use crate::pipeline::removal::{Removal, While, check_removal, locked};
@@ -56,7 +56,7 @@ impl Action for CheckRemoval<'_> {
 
         // Which plugins are asked depends on this.
         let is_urgent = repair::is_urgent(run, &view).await;
-        publish(run, Some(&view));
+        update_facts(run, Some(&view));
         policy::admit(run, &view).await?;
         describe_change(run, &view).await?;
         let asked = plugin_checks::ask(run, &view);

@@ -15,7 +15,7 @@ const MAX_TEXT_CHARS: usize = 200;
 
 /// Returns the refusal if this node has no standing policy, and an earlier change ran under one that can refuse. Looks once in a run.
 pub(super) async fn find_objection(run: &mut Run, view: &View) -> Result<Option<Failure>, Failure> {
-    if run.checks.has_sought_standing_policy || !run.services.policy.summarize().lacks_standing_policy {
+    if run.checks.has_sought_standing_policy || !run.policy().lacks_standing_policy {
         return Ok(None);
     }
     run.checks.has_sought_standing_policy = true;

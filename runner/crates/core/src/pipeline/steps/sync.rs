@@ -106,7 +106,7 @@ impl Action for Sync {
                 }
                 GateDecision::Closed { reason } => {
                     // The gate may be that of a stored policy, which can be deleted.
-                    if !run.rules.judges.is_empty() {
+                    if run.policy().has_added_rules {
                         super::policy::follow(run, false).await;
                     }
                     watch.link.check(run, id, seen.waits_for_data(run.plan.gate.max_lag)).await?;

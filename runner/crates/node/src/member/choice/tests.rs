@@ -3,9 +3,9 @@
 use runner_core::cluster::{MemberId, MemberList};
 use runner_core::pipeline::{DataDir, Identity, JournalState};
 use runner_launch::ProcessConfig;
+use runner_policy::defaults::Defaults;
 
 use super::*;
-use crate::defaults::Defaults;
 use crate::member::node_member::make_plan;
 use crate::setup::trust::Trust;
 use crate::state::StateDir;

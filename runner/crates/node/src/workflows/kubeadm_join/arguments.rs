@@ -6,8 +6,8 @@ use async_trait::async_trait;
 use runner_core::cluster::View;
 use runner_core::pipeline::{Failure, Outcome, Replaced};
 use runner_kubernetes::Api;
+use runner_policy::defaults::Defaults;
 
-use crate::defaults::Defaults;
 use crate::setup::trust::Trust;
 use crate::workflows::join::Prepared;
 

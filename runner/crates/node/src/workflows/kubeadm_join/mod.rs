@@ -9,6 +9,9 @@ use runner_launch::KUBELET_CONFIG;
 use runner_launch::kubeadm::{
     CommandLine, DO_NOT_RESET, DefaultAddress, Done, Folder, Part, Plan, PlanInput, Program, Secrets, shell,
 };
+use runner_policy::defaults::Defaults;
+use runner_policy::defaults::documents::layered;
+use runner_policy::resumption::GivenPolicy;
 use tokio_util::sync::CancellationToken;
 
 use self::arguments::JoinArguments;
@@ -18,11 +21,8 @@ use self::phases::Phases;
 use self::purpose::NodePurpose;
 use super::join::{Prepared, execute_run};
 use super::reset;
-use crate::defaults::Defaults;
-use crate::defaults::documents::layered;
 use crate::host::Host;
 use crate::kubeadm_config_map;
-use crate::setup::resumed_policy::{self, GivenPolicy};
 use crate::setup::route::check_route;
 use crate::setup::run_config::RunConfig;
 use crate::setup::stale_certificates;
@@ -366,10 +366,10 @@ impl NodeJoin<'_> {
             self.host.say("an earlier join of this member is unfinished: resuming it");
             let (plan, mut run_config) = RunConfig::of_unfinished(&journal, &prepared.state, |text| self.host.warn(text))?;
             let given = GivenPolicy {
-                files: prepared.run_config.policies.iter().map(|policy| policy.file.clone()).collect(),
-                override_reason: prepared.run_config.plugin_input.override_reason.clone(),
+                files: prepared.run_config.policy.policies.iter().map(|policy| policy.file.clone()).collect(),
+                override_reason: prepared.run_config.policy.input.override_reason.clone(),
             };
-            resumed_policy::apply(given, &mut run_config, journal.state(), &self.defaults)?;
+            run_config.notes.extend(run_config.policy.resume(given, journal.state(), &self.defaults)?);
             run_config.endpoint_check =
                 prepared.run_config.endpoint_check.clone().filter(|_| !self.purpose.ignores_api_endpoint);
             self.complete_proof(&mut run_config, remaining_phases);

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use runner_launch::kubeadm::{CommandLine, KubeadmError};
+use runner_policy::defaults::documents::layered;
 
 use super::NodeJoin;
-use crate::defaults::documents::layered;
 
 /// Only a control-plane join writes these files. Other tools copy `admin.conf` and certificates to a new node.
 const MANIFESTS: [&str; 3] =

@@ -84,9 +84,10 @@ impl NodePurpose {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::defaults::Defaults;
-    use crate::setup::planned::{Planned, RunLimits, plan};
+    use crate::setup::planned::{Planned, plan};
     use runner_core::cluster::{Member, MemberId};
+    use runner_policy::defaults::Defaults;
+    use runner_policy::limits::RunLimits;
 
     /// Returns what is wrong with these arguments while a run that replaces this member is unfinished.
     fn wrong(replaces: Option<&str>, purpose: NodePurpose) -> Option<String> {

@@ -3,10 +3,10 @@
 use runner_core::pipeline::{Failure, Outcome};
 use runner_kubernetes::{CONTROL_PLANE, taint_node};
 use runner_launch::kubeadm::register_with_taints;
+use runner_policy::defaults::documents::layered;
 
 use super::NodeJoin;
 use super::inspection::name_node;
-use crate::defaults::documents::layered;
 use crate::setup::launcher::ChosenLauncher;
 use crate::workflows::join::Prepared;
 

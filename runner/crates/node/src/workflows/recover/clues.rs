@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use runner_kubernetes::KubernetesSettings;
+use runner_policy::defaults::Defaults;
+use runner_policy::paths::absolute;
 use runner_recovery::{Clues, Recovery};
 use tokio::time::timeout;
 
-use crate::defaults::Defaults;
 use crate::discovery::discovered;
 use crate::member::NodeMember;
-use crate::paths::absolute;
 
 /// Without a quorum, an API server answers from its cache or not at all.
 const KUBERNETES_TIMEOUT: Duration = Duration::from_secs(5);

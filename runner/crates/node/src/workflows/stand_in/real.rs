@@ -6,8 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use runner_core::pipeline::Failure;
-
-use crate::paths::absolute;
+use runner_policy::paths::absolute;
 
 /// Names the real kubeadm, if it is not found by its name.
 const PROGRAM_VARIABLE: &str = "RUNNER_KUBEADM";

@@ -46,7 +46,7 @@ pub(in crate::pipeline) async fn roll_back(run: &mut Run, role: Role, interrupt:
 /// resume it with the right policy or an override.
 fn is_held_by_todays_policy(run: &Run, failure: &Failure) -> bool {
     let is_by_plugin =
-        !run.rules.judges.is_empty() && matches!(failure.outcome, Outcome::PluginRefused | Outcome::PluginFailed);
+        run.policy().has_added_rules && matches!(failure.outcome, Outcome::PluginRefused | Outcome::PluginFailed);
     run.is_resumed && !run.member.promotion_sent && (run.checks.is_unadmitted || is_by_plugin)
 }
 

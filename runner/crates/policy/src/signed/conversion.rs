@@ -10,10 +10,10 @@ use runner_host::Builtin;
 use runner_supply::{PolicyComponent, SignedPolicy, Store};
 
 use super::node_trust::NodeTrust;
-use crate::policy::chosen_plugin::ChosenPlugin;
-use crate::policy::cluster_policies::{Carrier, ClusterPolicy, check_only_refuses};
-use crate::policy::plugin_entries::{Entry, list_of_node, read_entries_with};
-use crate::policy::rule_files::RuleFiles;
+use crate::chosen_plugin::ChosenPlugin;
+use crate::cluster_policies::{Carrier, ClusterPolicy, check_only_refuses};
+use crate::plugin_entries::{Entry, list_of_node, read_entries_with};
+use crate::rule_files::RuleFiles;
 
 /// Fails if the policy has what no cluster's policy may have, a grant beyond the entry, or a banned digest.
 pub(super) fn convert(

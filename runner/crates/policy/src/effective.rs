@@ -14,7 +14,7 @@ use super::chosen_plugin::ChosenPlugin;
 use super::profile_rules::check_floors;
 use super::request::PolicyRequest;
 use crate::defaults::Defaults;
-use crate::setup::planned::RunLimits;
+use crate::limits::RunLimits;
 
 pub use self::watch::WatchFlags;
 

@@ -303,7 +303,7 @@ pub fn check_floors(defaults: &Defaults, flags: policy::Gate, policy: Option<&Po
 /// Refuses to resume a run that began without a plugin that the active profile makes mandatory.
 ///
 /// Not for a run whose member is known to be a voter, or whose undo has begun: no plugin is asked about those.
-pub(crate) fn check_resumed(defaults: &Defaults, plugins: &[ChosenPlugin]) -> Result<(), Failure> {
+pub fn check_resumed(defaults: &Defaults, plugins: &[ChosenPlugin]) -> Result<(), Failure> {
     let Some(profile) = &defaults.profile else { return Ok(()) };
     for plugin in &profile.profile.plugins {
         let name = Profile::plugin_name(plugin);

@@ -3,12 +3,12 @@ use runner_core::refusal::Code;
 
 use super::*;
 use crate::defaults::Defaults;
-use crate::policy::effective::GivenTimeout;
-use crate::policy::request::PolicyRequest;
-use crate::policy::set::{PolicySet, Sources};
-use crate::policy::signed::PolicySupply;
-use crate::policy::store::StoreFolder;
-use crate::policy::stored_set::StoredSet;
+use crate::effective::GivenTimeout;
+use crate::request::PolicyRequest;
+use crate::set::{PolicySet, Sources};
+use crate::signed::PolicySupply;
+use crate::store::StoreFolder;
+use crate::stored_set::StoredSet;
 
 fn write_text(name: &str, spec: &str) -> String {
     format!("apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {{name: {name}}}\nspec: {{{spec}}}\n")

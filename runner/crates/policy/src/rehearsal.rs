@@ -8,10 +8,10 @@ use jiff::Timestamp;
 use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, NoCapabilities};
 use runner_config::grants::Grants;
 use runner_core::Problem;
-use runner_core::call_facts::describe_call;
-use runner_core::change::{ChangeKind, InitiatorKind};
+use runner_core::call_facts::CallFacts;
+use runner_core::change::{Change, ChangeKind, InitiatorKind};
 use runner_core::cluster::{Cluster, View};
-use runner_core::pipeline::{Mode, PolicyEngine as _};
+use runner_core::pipeline::{Failure, Mode, PolicyEngine as _};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::rehearsal::{Repair, rehearse};
 use runner_core::{clock, runner};
@@ -19,9 +19,11 @@ use runner_host::{Builtin, Loading, Plugins};
 use serde::Serialize;
 use tokio::time::timeout;
 
-use super::run_config::RunConfig;
-use crate::distribution::Distribution;
-use crate::policy::set::PolicySet;
+use crate::Policy;
+use crate::defaults::Defaults;
+use crate::loaded_layer::LoadedLayer;
+use crate::set::{Layer, PolicySet};
+use crate::site::PluginSite;
 
 /// How long a quick rehearsal may take.
 const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
@@ -76,64 +78,75 @@ impl Rehearsal {
     }
 }
 
-impl RunConfig {
+impl Stage<'_> {
     /// Changes nothing, notifies nobody, and lets no plugin make a request.
-    pub async fn rehearse(&self, stage: Stage<'_>, program: &Distribution) -> Rehearsal {
-        let set = stage.set;
-        let mut config = self.clone();
-        config.plugins.extend(set.of_cluster.plugins.clone());
-        config.policies = set.list_policies();
-        config.plugin_cache.take_if(|cache| stage.is_quick && !cache.is_dir());
+    pub async fn rehearse(&self, open_site: impl FnOnce() -> Result<PluginSite, Failure>, defaults: &Defaults) -> Rehearsal {
+        let set = self.set;
+        let layer = Layer { policies: set.list_policies(), plugins: set.list_plugins().cloned().collect() };
 
         let (obstacles, has_unfetched) = set.list_obstacles();
         let mut rehearsal = Rehearsal {
-            at: stage.at.unwrap_or_else(clock::today),
+            at: self.at.unwrap_or_else(clock::today),
             stability_ms: set.limits.gate.stability.as_millis(),
             unusable: obstacles.into_iter().map(|refusal| refusal.problem).collect(),
-            unmet: stage.keys.find_objection(&config.policies).map(|refusal| refusal.problem.message),
+            unmet: self.keys.find_objection(&layer.policies).map(|refusal| refusal.problem.message),
             ..Rehearsal::default()
         };
         if has_unfetched {
             rehearsal.skipped.push("the signed policies that this node has not fetched yet".to_owned());
         }
-        let limit = if stage.is_quick { QUICK_TIMEOUT } else { Duration::MAX };
-        if timeout(limit, config.ask_plugins(&stage, program, &mut rehearsal)).await.is_err() {
-            rehearsal.skipped.push(format!("the rules, which take more than {} s", QUICK_TIMEOUT.as_secs()));
+        let limit = if self.is_quick { QUICK_TIMEOUT } else { Duration::MAX };
+        let ask = async { self.ask_plugins(layer, open_site()?, defaults, &mut rehearsal).await };
+        match timeout(limit, ask).await {
+            Ok(Ok(())) => {}
+            Ok(Err(failure)) => rehearsal.unusable.push(failure.problem),
+            Err(_) => rehearsal.skipped.push(format!("the rules, which take more than {} s", QUICK_TIMEOUT.as_secs())),
         }
         rehearsal
     }
 
-    async fn ask_plugins(&self, stage: &Stage<'_>, program: &Distribution, rehearsal: &mut Rehearsal) {
-        let place = self.make_quiet_place(stage.view.endpoints());
-        let (configs, loading) = match place.and_then(|place| self.prepare_loading(place, program)) {
-            Ok(prepared) => prepared,
-            Err(failure) => return rehearsal.unusable.push(failure.problem),
-        };
+    async fn ask_plugins(
+        &self,
+        layer: Layer,
+        mut site: PluginSite,
+        defaults: &Defaults,
+        rehearsal: &mut Rehearsal,
+    ) -> Result<(), Failure> {
+        let (given, program) = (&self.set.sources.own.input, &defaults.distribution);
+        site.cache_dir.take_if(|cache| self.is_quick && !cache.is_dir());
+        let loading = site.prepare_loading(given);
         let loading = Loading {
             provider: Arc::new(Silent(loading.provider)),
-            may_compile: !stage.is_quick,
+            may_compile: !self.is_quick,
             now: Some(rehearsal.at),
             ..loading
         };
-        let all = Plugins::load(configs, loading).with_settings(self.make_settings());
-        let of_promotion = all.list_unusable(ChangeKind::Promote).await;
-        for (plugin, same) in all.list_unusable(ChangeKind::Replace).await.into_iter().zip(of_promotion) {
+        let mut entries = layer.list_entries();
+        let plugins =
+            Plugins::load(site.configure(&layer.plugins, program)?, loading).with_entries(&entries, Arc::default());
+        let of_promotion = plugins.wait_until_loaded(&Change::of_kind(ChangeKind::Promote)).await.unusable;
+        let of_replacement = plugins.wait_until_loaded(&Change::of_kind(ChangeKind::Replace)).await.unusable;
+        for (plugin, same) in of_replacement.into_iter().zip(of_promotion) {
             if plugin.has_say || same.has_say { &mut rehearsal.unusable } else { &mut rehearsal.left_out }
                 .push(plugin.problem);
         }
         if !rehearsal.unusable.is_empty() {
-            return;
+            return Ok(());
         }
 
-        let (uncompiled, mut settings) = (all.list_uncompiled().await, self.make_settings());
-        // The successor does not exist, so it has no metrics.
-        settings.metrics.clear();
-        let asked =
-            self.plugins.iter().filter(|it| it.mode == Mode::Enforce && it.triggers.is_asked_about(ChangeKind::Replace));
-        for plugin in asked.filter(|plugin| plugin.is_judge(program)) {
+        let uncompiled = plugins.list_uncompiled().await;
+        for (plugin, entry) in layer.plugins.iter().zip(&mut entries) {
+            // The successor does not exist, so it has no metrics.
+            entry.metrics.clear();
+            if plugin.mode != Mode::Enforce
+                || !plugin.triggers.is_asked_about(ChangeKind::Replace)
+                || !plugin.is_judge(program)
+            {
+                continue;
+            }
             let name = &plugin.name;
             if plugin.grants != Grants::default() || !plugin.metrics.is_empty() {
-                settings.triggers.entry(name.clone()).or_default().operations = Some(Vec::new());
+                entry.triggers.operations = Some(Vec::new());
                 let need = if plugin.metrics.is_empty() { "use its grants" } else { "read the members' metrics" };
                 rehearsal.skipped.push(format!("{name}, which would {need}"));
             } else if uncompiled.contains(name) {
@@ -147,11 +160,15 @@ impl RunConfig {
                 rehearsal.clock_readers.push(name.clone());
             }
         }
-        let judges = all.only(Mode::Enforce).unwrap_or_else(|| all.nobody()).with_settings(settings);
-        describe_call(&judges, stage.client, &stage.view.endpoints(), None).await;
-        let (repairs, unread) = rehearse(&judges, stage.view, &stage.set.watch.except, rehearsal.at).await;
+
+        let plugins = plugins.with_entries(&entries, Arc::default());
+        let loaded = LoadedLayer { policies: layer.policies, entries, plugins, must_be_whole: true };
+        let policy = Policy::new(self.set.clone(), loaded, site, defaults);
+        let facts = CallFacts::read(policy.summary(), self.client, &self.view.endpoints()).await;
+        let (repairs, unread) = rehearse(&policy, &facts, self.view, &self.set.watch.except, rehearsal.at).await;
         rehearsal.repairs = repairs;
         rehearsal.skipped.extend(unread.map(|why| format!("the Nodes' labels: {why}")));
+        Ok(())
     }
 }
 

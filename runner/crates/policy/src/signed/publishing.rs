@@ -8,9 +8,9 @@ use runner_core::policy_keys::StoredPolicy;
 use runner_host::{Builtin, MAX_SIZE};
 use runner_supply::{self as supply, Digest, PolicyComponent, PolicyDocument, Reference, Store};
 
-use crate::policy::cluster_policies::{Carrier, ClusterPolicy, PolicyTexts, check_size};
-use crate::policy::plugin_entries::{Entry, read_entries};
-use crate::policy::rule_files::RuleFiles;
+use crate::cluster_policies::{Carrier, ClusterPolicy, PolicyTexts, check_size};
+use crate::plugin_entries::{Entry, read_entries};
+use crate::rule_files::RuleFiles;
 
 /// The content of a policy's artifact.
 pub struct PackedPolicy {

@@ -1,5 +1,5 @@
 use super::*;
-use crate::policy::choice::NodePolicy;
+use crate::choice::NodePolicy;
 
 const RULE: &str = "plugins: [{name: rule, source: 'builtin:cel-rules', settings: {checks: []}}]";
 

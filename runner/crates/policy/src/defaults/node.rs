@@ -59,7 +59,7 @@ impl FromKubeadm {
         let mut merged = self.clone();
         merged.etcd_args.extend(self.merged_urls.iter().map(|urls| urls.to_argument(&clients, &peers.join(","), metrics)));
         // runner listens, and checks the addresses, before any kubelet replaces these variables.
-        let host = peers.first().map(|url| crate::urls::host(url));
+        let host = peers.first().map(|url| runner_core::url::host(url));
         let is_address = |it: &&serde_json::Value| {
             matches!(it["valueFrom"]["fieldRef"]["fieldPath"].as_str(), Some("status.hostIP" | "status.podIP"))
         };

@@ -12,14 +12,14 @@ use runner_supply::{Bundle, PolicyBundle, ProgressFn, Reference, SignedPolicy, S
 use super::conversion::{convert, refuse_banned};
 use super::node_trust::{NodeTrust, describe_access, read_key};
 use super::obstacle::{Obstacle, describe_missing_secrets};
+use crate::cluster_policies::{Carrier, ClusterPolicy, parse_stored};
 use crate::defaults::Defaults;
-use crate::policy::cluster_policies::{Carrier, ClusterPolicy, parse_stored};
-use crate::policy::store::StoreFolder;
-use crate::policy::stored_set::Unusable;
+use crate::store::StoreFolder;
+use crate::stored_set::Unusable;
 
 /// A node's trust and its store.
 pub struct PolicySupply {
-    pub(in crate::policy) trust: NodeTrust,
+    pub(crate) trust: NodeTrust,
     store: Result<PathBuf, Problem>,
 }
 

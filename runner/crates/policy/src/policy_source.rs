@@ -40,6 +40,11 @@ pub struct Stamp {
 }
 
 impl PolicySource {
+    /// Whether it names no place, as in the journal of a release that did not keep the places.
+    pub fn is_empty(&self) -> bool {
+        self.files.is_empty() && self.standing.is_empty() && self.store.0.is_none()
+    }
+
     /// Returns the files to read now. A pipe cannot be read twice, and a tool may have deleted its temporary file: the run then
     /// has what it began with.
     pub fn list_files(&self) -> Vec<PathBuf> {

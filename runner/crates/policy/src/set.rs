@@ -6,6 +6,7 @@ use runner_config::policy::{Backup, Watch};
 use runner_core::pipeline::Failure;
 use runner_core::policy_keys::StoredEntry;
 use runner_core::requirement::AppliedPolicy;
+use runner_core::summary::PluginEntry;
 use runner_supply::ProgressFn;
 
 use super::choice::{NodePolicy, add_plugins};
@@ -16,7 +17,7 @@ use super::request::PolicyRequest;
 use super::signed::PolicySupply;
 use super::stored_set::{Renewal, StoredSet};
 use crate::defaults::Defaults;
-use crate::setup::planned::RunLimits;
+use crate::limits::RunLimits;
 
 /// Everything that a set is made from.
 #[derive(Clone, Debug)]
@@ -59,6 +60,24 @@ pub struct PolicySet {
     pub backups: Vec<Backup>,
     /// Why some of the cluster's policies cannot be used.
     pub unusable: Vec<Failure>,
+}
+
+impl Layer {
+    /// Returns this node's policy as a layer.
+    pub(crate) fn of_node(own: &NodePolicy) -> Self {
+        Self { policies: own.policies.clone(), plugins: own.plugins.clone() }
+    }
+
+    /// Returns when each plugin is called.
+    pub(crate) fn list_entries(&self) -> Vec<PluginEntry> {
+        let describe = |plugin: &ChosenPlugin| PluginEntry {
+            name: plugin.name.clone(),
+            mode: plugin.mode,
+            triggers: plugin.resolve_triggers(),
+            metrics: plugin.metrics.clone(),
+        };
+        self.plugins.iter().map(describe).collect()
+    }
 }
 
 impl Sources {
@@ -192,7 +211,7 @@ impl PolicySet {
         if own.source.backup_subfolder.is_none() {
             return Ok(());
         }
-        let mut plugins = own.plugins.iter().chain(&self.of_cluster.plugins);
+        let mut plugins = self.list_plugins();
         if !has_kubernetes && let Some(plugin) = plugins.find(|plugin| !plugin.grants.kubernetes.is_empty()) {
             let text = format!("the plugin {} reads Kubernetes objects, and this cluster has no `kubeconfig`", plugin.name);
             return Err(Failure::bad_input(text));
@@ -202,6 +221,11 @@ impl PolicySet {
                 .hint("create it: each cluster of the list gets a directory in it")),
             None => Ok(()),
         }
+    }
+
+    /// Lists the plugins of this node's policy, and then the cluster's.
+    pub(crate) fn list_plugins(&self) -> impl Iterator<Item = &ChosenPlugin> {
+        self.sources.own.plugins.iter().chain(&self.of_cluster.plugins)
     }
 
     /// Lists the policies of all sources.

@@ -6,16 +6,18 @@ use std::path::Path;
 use runner_core::change::ChangeKind;
 use runner_core::pipeline::{Finding, Severity};
 use runner_core::requirement::AppliedPolicy;
-use runner_host::Role;
 
-use super::run_config::RunConfig;
+use crate::choice::NodePolicy;
+use crate::chosen_plugin::ChosenPlugin;
 use crate::distribution::Distribution;
-use crate::policy::chosen_plugin::ChosenPlugin;
+use crate::set::Layer;
+use crate::site::find_nearest_folder;
 
-impl RunConfig {
-    /// Returns the notes about the profile and the policy, and where the command line overrides the policy.
-    pub fn list_policy_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
-        let mut notes = vec![match &self.policy {
+impl NodePolicy {
+    /// Returns the notes about the profile and the policy, and where the command line overrides the policy. `log_dir` is where the
+    /// member that joins will sync its log, if that is on this machine.
+    pub fn list_notes(&self, change: ChangeKind, log_dir: Option<&Path>, program: &Distribution) -> Vec<Finding> {
+        let mut notes = vec![match &self.title {
             Some(policy) => Finding::info("policy", format!("using the policy {policy}")),
             None if self.plugins.is_empty() => {
                 Finding::info("no-policy", "no policy file applies; policies that the cluster stores still do")
@@ -25,46 +27,22 @@ impl RunConfig {
         if let Some(profile) = &self.profile {
             notes.push(Finding::info("profile", format!("using the profile {profile}")));
         }
-        notes.extend(self.list_skipped(change, program).into_iter().map(|plugin| describe_skipped(plugin, change)));
+        notes.extend(note_skipped(&self.plugins, change, program));
         for text in &self.overrides {
             let remedy = "to make this permanent, change the policy";
             notes.push(Finding::warning("policy-overridden", text.clone()).with_remedy(remedy));
         }
-        notes.extend(self.list_disk_notes(change, program));
+        notes.extend(self.list_disk_notes(change, log_dir, program));
         notes
     }
 
-    /// Does the same for a configuration that has the cluster's policies.
-    pub(super) fn list_stored_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
-        let describe =
-            |policy: &AppliedPolicy| Finding::info("cluster-policy", format!("using the cluster's policy {}", policy.id));
-        let skipped = self.list_skipped(change, program).into_iter().map(|plugin| describe_skipped(plugin, change));
-        self.policies.iter().map(describe).chain(skipped).collect()
-    }
-
-    /// Returns the plugins that judge other changes, but not this one.
-    pub(crate) fn list_skipped(&self, change: ChangeKind, program: &Distribution) -> Vec<&ChosenPlugin> {
-        let is_skipped = |plugin: &&ChosenPlugin| match (plugin.triggers.is_asked_about(change), change) {
-            (false, _) => plugin.is_judge(program) && !plugin.is_guard(change, program),
-            // A removal asks only the health checks.
-            (true, ChangeKind::Remove) => plugin.is_judge(program) && !plugin.has_role(Role::HealthCheck, program),
-            (true, _) => false,
-        };
-        self.plugins.iter().filter(is_skipped).collect()
-    }
-
-    /// Returns the folder in which the member will sync its log, or the nearest one above it that exists.
-    pub(crate) fn find_member_disk(&self) -> Option<std::path::PathBuf> {
-        self.launcher.log_dir()?.ancestors().find_map(|folder| folder.canonicalize().ok().filter(|found| found.is_dir()))
-    }
-
-    fn list_disk_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
+    fn list_disk_notes(&self, change: ChangeKind, log_dir: Option<&Path>, program: &Distribution) -> Vec<Finding> {
         let read_device = |folder: &Path| folder.metadata().ok().map(|metadata| metadata.dev());
         let asked = self.plugins.iter().filter(|plugin| plugin.triggers.is_asked_about(change));
         let checks = asked.filter_map(|plugin| plugin.config(program).ok()).filter(|config| config.is_disk_check());
         let notes = checks.filter_map(|check| {
             let name = &check.name;
-            let message = match (self.find_member_disk(), check.find_measured_folder()) {
+            let message = match (log_dir.and_then(find_nearest_folder), check.find_measured_folder()) {
                 (None, _) => {
                     format!("{name} measures a disk of this machine, and runner does not know where the member's data is")
                 }
@@ -83,9 +61,26 @@ impl RunConfig {
     }
 }
 
-pub(super) fn note_changed_files() -> Finding {
+impl Layer {
+    /// Returns the notes about the cluster's policies.
+    pub(crate) fn list_stored_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
+        let describe =
+            |policy: &AppliedPolicy| Finding::info("cluster-policy", format!("using the cluster's policy {}", policy.id));
+        self.policies.iter().map(describe).chain(note_skipped(&self.plugins, change, program)).collect()
+    }
+}
+
+pub(crate) fn note_changed_files() -> Finding {
     let message = "the policy may have changed since the run began: its old and its new rules both apply";
     Finding::warning("policy-changed", message)
+}
+
+fn note_skipped(plugins: &[ChosenPlugin], change: ChangeKind, program: &Distribution) -> Vec<Finding> {
+    plugins
+        .iter()
+        .filter(|plugin| plugin.is_skipped(change, program))
+        .map(|plugin| describe_skipped(plugin, change))
+        .collect()
 }
 
 fn describe_skipped(plugin: &ChosenPlugin, change: ChangeKind) -> Finding {

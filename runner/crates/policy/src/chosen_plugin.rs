@@ -130,6 +130,15 @@ impl ChosenPlugin {
             && self.has_role(Role::HealthCheck, program)
     }
 
+    /// Whether the plugin judges other changes, but not one of this kind.
+    pub(crate) fn is_skipped(&self, change: ChangeKind, program: &Distribution) -> bool {
+        if !self.triggers.is_asked_about(change) {
+            return self.is_judge(program) && !self.is_guard(change, program);
+        }
+        // A removal asks only the health checks.
+        change == ChangeKind::Remove && self.is_judge(program) && !self.has_role(Role::HealthCheck, program)
+    }
+
     /// Returns the digest to which the plugin is pinned. The digest of an earlier release stands for the built-in plugin of the
     /// program that began the run.
     pub(crate) fn resolve_pin(&self) -> Option<String> {

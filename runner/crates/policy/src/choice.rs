@@ -22,19 +22,23 @@ use super::request::{PolicyRequest, is_policy};
 use super::resolver;
 use super::standing::Standing;
 use crate::defaults::Defaults;
+use crate::limits::RunLimits;
 use crate::paths::is_same_file;
-use crate::setup::planned::RunLimits;
 
 /// The largest file with settings, in bytes.
 const MAX_SETTINGS_SIZE: u64 = 16 << 20;
 
 /// What the profile, this node's policy files and the command line say together.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct NodePolicy {
     /// The plugins, in the order of reports.
     pub plugins: Vec<ChosenPlugin>,
     /// The name and digest of each policy.
     pub policies: Vec<AppliedPolicy>,
+    /// The policies' names and files, for reports.
+    pub title: Option<String>,
+    /// The profile's name and file, for reports.
+    pub profile: Option<String>,
     pub limits: RunLimits,
     /// The gate that the files ask for, without the flags and the defaults.
     pub demanded_gate: policy::Gate,
@@ -64,6 +68,13 @@ pub struct PluginInput {
     /// Shared by all runs of a watcher.
     #[serde(skip)]
     pub told: Arc<Told>,
+}
+
+impl NodePolicy {
+    /// Whether there is a policy file or a plugin.
+    pub fn has_rules(&self) -> bool {
+        self.title.is_some() || !self.plugins.is_empty()
+    }
 }
 
 impl PolicySource {
@@ -179,6 +190,8 @@ impl PolicyRequest {
         let source = source.following(&plugins);
         Ok(NodePolicy {
             plugins,
+            title: name_policies(&applied),
+            profile: defaults.profile.as_ref().map(|profile| profile.title()),
             policies: applied,
             limits,
             demanded_gate: spec.gate,
@@ -252,6 +265,12 @@ pub(crate) fn add_plugins(all: &mut Vec<ChosenPlugin>, mut own: Vec<ChosenPlugin
         }
     }
     own
+}
+
+/// Returns the policies' names and files, for reports.
+fn name_policies(policies: &[AppliedPolicy]) -> Option<String> {
+    let titles: Vec<_> = policies.iter().map(|policy| format!("{} ({})", policy.id.name, policy.file.display())).collect();
+    (!titles.is_empty()).then(|| titles.join(" and "))
 }
 
 fn refuse_twins(plugins: &[ChosenPlugin]) -> Result<(), Failure> {

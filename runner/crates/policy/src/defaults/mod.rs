@@ -39,7 +39,7 @@ pub struct Defaults {
     pub client_port: u16,
     /// The URL at which the member serves its metrics.
     pub metrics_url: String,
-    /// Who starts the member. `None` leaves the choice to [`crate::setup::default_launcher`].
+    /// Who starts the member. `None` leaves the choice to the node.
     pub launcher: Option<LauncherKind>,
     /// The folder in which the kubelet looks for static pods. `None` uses the one in the kubelet's configuration.
     pub manifests_dir: Option<PathBuf>,
@@ -93,7 +93,7 @@ pub struct Defaults {
 
 impl Defaults {
     /// Returns settings for a static pod that only say where the kubelet's files are.
-    pub(crate) fn locate_kubelet(&self) -> StaticPodConfig {
+    pub fn locate_kubelet(&self) -> StaticPodConfig {
         StaticPodConfig {
             manifests_dir: self.manifests_dir.clone(),
             kubelet_config: self.kubelet_config.clone(),
