@@ -9,9 +9,6 @@ use crate::context::Context;
 
 const FIX: &str = "install Go 1.26 or newer (with an older one: GOTOOLCHAIN=auto), then cargo xtask setup";
 
-/// The compiler of Rust takes most of the cores meanwhile.
-const BUILD_TIMEOUT: Duration = Duration::from_secs(1500);
-
 /// One such program.
 pub(super) struct Judge {
     /// The name of its part, of its sources in `tests/`, and of its folder among the tools.
@@ -19,15 +16,17 @@ pub(super) struct Judge {
     /// The name in the table.
     title: &'static str,
     program: &'static str,
+    build_timeout: Duration,
 }
 
 /// Checks the histories of `cargo xtask chaos --only hosts`.
-pub(super) const PORCUPINE: Judge = Judge { part: "porcupine", title: "Porcupine", program: "check-history" };
+pub(super) const PORCUPINE: Judge =
+    Judge { part: "porcupine", title: "Porcupine", program: "check-history", build_timeout: Duration::from_secs(600) };
 
 pub(super) const ALL: [Judge; 3] = [
     PORCUPINE,
-    Judge { part: "opa", title: "OPA", program: "judge" },
-    Judge { part: "cel-go", title: "cel-go", program: "judge" },
+    Judge { part: "opa", title: "OPA", program: "judge", build_timeout: Duration::from_secs(1500) },
+    Judge { part: "cel-go", title: "cel-go", program: "judge", build_timeout: Duration::from_secs(1500) },
 ];
 
 impl Judge {
@@ -44,6 +43,6 @@ impl Judge {
     fn build(&self, context: &Context, source: &str) -> Result<()> {
         let mut build = go::build(context, source, "")?;
         build.arg("-o").arg(context.tools.join(self.part).join(self.program)).arg(".");
-        context.quiet(self.part, &mut build, BUILD_TIMEOUT)
+        context.quiet(self.part, &mut build, self.build_timeout)
     }
 }
