@@ -246,7 +246,7 @@ impl Triggers {
         self.guards_working_voters && change.operation == ChangeKind::Remove && !change.is_urgent
     }
 
-    /// Whether the plugin is asked about this change, for either reason.
+    /// Whether the plugin is asked about this change: because of its kind, or because it removes a working voter.
     pub fn judges(&self, change: &Change) -> bool {
         self.is_asked_about(change.operation) || self.guards(change)
     }

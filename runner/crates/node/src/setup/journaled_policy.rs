@@ -8,7 +8,7 @@ use runner_policy::chosen_plugin::ChosenPlugin;
 use runner_policy::policy_source::PolicySource;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The stored fields. The journals of earlier releases lack all but `plugins`, or some of them.
+/// The stored fields. The journal of an earlier release may lack any of them except `plugins`.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct JournaledPolicy {
