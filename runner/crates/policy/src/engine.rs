@@ -128,7 +128,7 @@ impl Policy {
         if !self.set.sources.stored.entries.is_empty() {
             match self.load_added(&self.set.of_cluster) {
                 Ok(layer) => {
-                    // Only beside a plugin in monitor mode does a broken plugin without a say stop a change that can wait.
+                    // A broken notifier stops an ordinary join only if the stored policies have a plugin in monitor mode.
                     let must_be_whole = layer.has_mode(Mode::Monitor);
                     self.layers.push(Arc::new(LoadedLayer { must_be_whole, ..layer }));
                 }
