@@ -8,8 +8,9 @@ use async_trait::async_trait;
 use crate::Problem;
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{MemberId, MemberList};
-use crate::pipeline::{DataDir, Failure, Identity, JoinPlan, Journal, JournalState, Operation, Outcome, Record};
+use crate::pipeline::{Beginning, DataDir, Failure, Identity, Journal, JournalState, Operation, Outcome, Record, RunPlan};
 use crate::runner;
+use crate::workflow::Join;
 
 /// What the operator is told while a run is closed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -111,7 +112,7 @@ pub fn abandon(
 pub async fn close_without_certificate(
     operation: Operation,
     missing: &Path,
-    plan: &JoinPlan,
+    plan: &RunPlan,
     journal: &mut Journal,
     files: &dyn NodeFiles,
     notify: &(dyn Fn(Notice) + Sync),
@@ -152,13 +153,13 @@ pub async fn close_without_certificate(
 /// Fails if the journal cannot be written.
 pub fn record_founding(
     journal: &mut Journal,
-    plan: JoinPlan,
+    plan: RunPlan,
     setup: serde_json::Value,
     members: MemberList,
     founder: Identity,
 ) -> Result<(), Failure> {
     let data_dir = DataDir::Member { cluster_id: founder.cluster_id, member_id: founder.member_id };
-    write(journal, Record::Begun { plan: Box::new(plan), setup })?;
+    write(journal, Record::Begun(Box::new(Beginning { plan, join: Join::default(), setup })))?;
     write(journal, Record::AddIntended { before: members, data_dir })?;
     write(journal, Record::Adopted { id: founder.member_id })?;
     write(journal, Record::Finished { outcome: Outcome::Joined })
@@ -200,7 +201,7 @@ fn ask_for_certificate(cause: &str, possible_voter: Option<MemberId>) -> Failure
 
 /// Only the cluster knows whether the member has left, and no other node can join while it is a
 /// learner.
-fn describe_leftover_learner(state: &JournalState, plan: &JoinPlan) -> Option<String> {
+fn describe_leftover_learner(state: &JournalState, plan: &RunPlan) -> Option<String> {
     match state.member() {
         Some(id) => Some(format!(
             "this node cannot tell whether its member {id} has left the cluster: check on another control-plane node; {}",

@@ -39,17 +39,14 @@ pub mod url;
 pub mod user_file;
 pub mod whole_file;
 
-/// Reads and makes the plans of runs.
+/// The operations on members, and the decisions that come before a run.
 pub mod workflow {
     pub use crate::pipeline::leave::check_membership;
     pub use crate::pipeline::plan::continuation::{RepeatedReplacement, check_continuation, continue_replacement};
-    pub use crate::pipeline::plan::workflow::{
-        Initiator, RemovalCondition, Replacement, Role, Workflow, plan_promotion, plan_removal, plan_standby,
-    };
+    pub use crate::pipeline::plan::workflow::{Initiator, Join, Promotion, Removal, RemovalCondition, Role, Workflow};
     pub use crate::pipeline::ports::backups::chain_backups;
     pub use crate::pipeline::removal::check_removal;
     pub use crate::pipeline::replacement::{check_lost_voter, check_promotable, choose_removal_condition};
-    pub use crate::pipeline::workflows::dry_run;
 }
 
 pub use problem::Problem;

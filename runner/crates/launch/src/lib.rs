@@ -28,7 +28,6 @@ pub use quota::ClusterQuota;
 pub use static_pod::{PodPatch, StaticPodLauncher, listen_client_urls};
 pub use supervise::MemberExit;
 pub use systemd::{SystemdLauncher, check_systemd_usable, read_drop_ins};
-pub use unmanaged::UnmanagedLauncher;
 pub use url::{listens_here, source_toward};
 pub use version::EtcdVersion;
 
@@ -63,7 +62,6 @@ mod removal;
 mod static_pod;
 mod supervise;
 mod systemd;
-mod unmanaged;
 mod url;
 mod version;
 

@@ -1,4 +1,4 @@
-//! Finds etcd through the Kubernetes API.
+//! Finds etcd's endpoints: as given, through this node's member, or through the Kubernetes API.
 
 use std::io::ErrorKind;
 
@@ -6,7 +6,8 @@ use runner_core::pipeline::{Failure, Finding, Outcome};
 use runner_core::runner;
 use runner_kubernetes::{Api, ApiError, KubernetesSettings, discover};
 
-use crate::urls::check_url;
+use crate::member::NodeMember;
+use crate::urls::{check_url, endpoint};
 
 const KUBERNETES_DIR: &str = "/etc/kubernetes";
 
@@ -21,8 +22,36 @@ pub struct Found {
     pub notes: Vec<Finding>,
 }
 
+/// Where a command looks for its cluster.
+#[derive(Clone, Debug)]
+pub struct EndpointSearch {
+    /// The endpoints that the operator has given.
+    pub given: Vec<String>,
+    /// This node's member, if the command is about its cluster.
+    pub own: Option<Box<NodeMember>>,
+    /// Whether clients use plain HTTP.
+    pub is_plain: bool,
+}
+
+impl EndpointSearch {
+    /// Returns the endpoints as full URLs without a trailing slash. Asks Kubernetes for them only if none were given.
+    pub async fn find(&self, kubernetes: Option<&KubernetesSettings>) -> Result<Found, Failure> {
+        if let Some(settings) = kubernetes.filter(|settings| settings.required) {
+            answers(settings).await?;
+        }
+        if let Some(own) = &self.own {
+            return Ok(Found { endpoints: own.find_endpoints().await?, ..Found::default() });
+        }
+        if self.given.is_empty() {
+            return discovered(kubernetes, self.is_plain).await;
+        }
+        let endpoints: Result<Vec<_>, _> = self.given.iter().map(|given| endpoint(given, self.is_plain)).collect();
+        Ok(Found { endpoints: endpoints?, ..Found::default() })
+    }
+}
+
 /// Finds the endpoints through etcd's pods, if the operator gave none.
-pub async fn discovered(settings: Option<&KubernetesSettings>, insecure: bool) -> Result<Found, Failure> {
+pub(crate) async fn discovered(settings: Option<&KubernetesSettings>, insecure: bool) -> Result<Found, Failure> {
     let Some(settings) = settings else {
         return Err(explain_missing_api());
     };
@@ -55,7 +84,7 @@ pub async fn discovered(settings: Option<&KubernetesSettings>, insecure: bool) -
 }
 
 /// Fails if the API does not answer, for `--kubernetes require`.
-pub async fn answers(settings: &KubernetesSettings) -> Result<(), Failure> {
+async fn answers(settings: &KubernetesSettings) -> Result<(), Failure> {
     let version = Api::new(settings.kubeconfig.clone()).version().await;
     version
         .map(drop)

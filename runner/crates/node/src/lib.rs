@@ -10,6 +10,7 @@ pub mod external_etcd;
 pub mod host;
 pub mod kubeadm_config_map;
 pub mod member;
+pub mod run;
 pub mod setup;
 pub mod state;
 pub mod successor;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use runner_config::policy::{self, Backup, PolicyFile, Watch};
 use runner_core::change::Labels;
-use runner_core::pipeline::{Failure, FailurePolicy};
+use runner_core::pipeline::{Failure, FailurePolicy, RunLimits};
 use runner_core::requirement::AppliedPolicy;
 use runner_core::summary::StandingPolicy;
 use runner_core::terms::Word as _;
@@ -22,7 +22,6 @@ use super::request::{PolicyRequest, is_policy};
 use super::resolver;
 use super::standing::Standing;
 use crate::defaults::Defaults;
-use crate::limits::RunLimits;
 use crate::paths::is_same_file;
 
 /// The largest file with settings, in bytes.

@@ -7,14 +7,13 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use runner_config::policy::{self, PolicyFile, Spec, Watch};
-use runner_core::pipeline::{Failure, FailurePolicy, Gate};
+use runner_core::pipeline::{Failure, FailurePolicy, Gate, RunLimits};
 use serde::{Deserialize, Serialize};
 
 use super::chosen_plugin::ChosenPlugin;
 use super::profile_rules::check_floors;
 use super::request::PolicyRequest;
 use crate::defaults::Defaults;
-use crate::limits::RunLimits;
 
 pub use self::watch::WatchFlags;
 

@@ -10,7 +10,7 @@ use runner_core::change::{Change, ChangeKind, Notice};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::Event;
 use runner_core::pipeline::{
-    Answer, Failure, Finding, JoinPlan, Mode, Newcomer, PolicyEngine, PolicyUpdate, Readiness, Refreshed, Sample, Verdict,
+    Answer, Failure, Finding, Mode, Newcomer, PolicyEngine, PolicyUpdate, Readiness, Refreshed, RunPlan, Sample, Verdict,
 };
 use runner_core::policy_keys::StoredEntry;
 use runner_core::summary::PolicySummary;
@@ -42,7 +42,7 @@ impl Policy {
     /// Starts to load this node's plugins for a run. The first refresh adds the cluster's policies.
     pub fn for_run(
         mut own: NodePolicy,
-        plan: &JoinPlan,
+        plan: &RunPlan,
         change: ChangeKind,
         site: PluginSite,
         defaults: &Defaults,

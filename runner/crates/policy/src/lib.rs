@@ -18,7 +18,6 @@ pub mod distribution;
 pub mod effective;
 mod engine;
 pub mod large_settings;
-pub mod limits;
 mod loaded_layer;
 mod news;
 mod notes;

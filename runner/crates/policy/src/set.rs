@@ -3,7 +3,7 @@
 //! This node's policy comes first. The cluster's policies only tighten it, so no flag reaches them.
 
 use runner_config::policy::{Backup, Watch};
-use runner_core::pipeline::Failure;
+use runner_core::pipeline::{Failure, RunLimits};
 use runner_core::policy_keys::StoredEntry;
 use runner_core::requirement::AppliedPolicy;
 use runner_core::summary::PluginEntry;
@@ -17,7 +17,6 @@ use super::request::PolicyRequest;
 use super::signed::PolicySupply;
 use super::stored_set::{Renewal, StoredSet};
 use crate::defaults::Defaults;
-use crate::limits::RunLimits;
 
 /// Everything that a set is made from.
 #[derive(Clone, Debug)]

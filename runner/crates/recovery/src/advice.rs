@@ -126,7 +126,7 @@ mod tests {
 
     use super::*;
     use crate::Request;
-    use crate::simulation::{make_member, make_plan};
+    use crate::simulation::{encode_plan, make_member, make_plan};
 
     /// The guide's commands are those in its blocks, and those between backquotes.
     #[test]
@@ -136,7 +136,7 @@ mod tests {
         let section = guide.split("\n## ").find(|section| section.starts_with("Bring the cluster back")).unwrap();
         let section = section.replace("https://10.0.0.3:2379", "http://m0:2379").replace("cp-", "m");
         let recovery: Recovery = serde_json::from_value(json!({
-            "plan": make_plan(0, 1), "setup": null, "member": make_member(0, 1, false),
+            "plan": encode_plan(&make_plan(0, 1)), "setup": null, "member": make_member(0, 1, false),
             "formerMembers": [make_member(1, 2, false), make_member(2, 3, false)], "request": Request::default(),
             "origin": runner_core::diagnosis::Origin::default(), "sourceIndex": 1, "wasRunning": true, "programs": { "etcd": "etcd" }, "phase": "recovered",
             "startedAt": "2026-01-01T00:00:00Z", "updatedAt": "2026-01-01T00:00:00Z", "oldData": [],

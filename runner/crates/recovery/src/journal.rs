@@ -10,7 +10,7 @@ use runner_core::cluster::Member;
 use runner_core::diagnosis::{Origin, Separation, USUAL_BUMP};
 use runner_core::lockable_file::LockableFile;
 use runner_core::owned::ours;
-use runner_core::pipeline::{Failure, Identity, JoinPlan, Outcome};
+use runner_core::pipeline::{Failure, Identity, Outcome, RunPlan};
 use runner_core::runner;
 use runner_core::whole_file;
 use runner_core::{clock, user_file};
@@ -70,7 +70,8 @@ pub enum Phase {
 #[serde(rename_all = "camelCase")]
 pub struct Recovery {
     /// The recovery's id as `run`, and the member's name and URLs.
-    pub plan: JoinPlan,
+    #[serde(with = "runner_core::pipeline::stored_plan")]
+    pub plan: RunPlan,
     /// What the command needs to create the member's launcher and client again.
     pub setup: serde_json::Value,
     /// What the operator has asked for.

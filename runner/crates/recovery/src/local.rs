@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use runner_core::cluster::Member;
 use runner_core::diagnosis::{Holdings, Lineage, Position, RecoveryClient};
-use runner_core::pipeline::{DataDir, Identity, JoinPlan, MemberSpec};
+use runner_core::pipeline::{DataDir, Identity, MemberSpec, RunPlan};
 use runner_database::stored;
 use runner_etcd::EtcdCluster;
 use runner_launch::Installation;
@@ -17,7 +17,7 @@ use crate::node::Node;
 /// The member of this node.
 pub struct LocalMember {
     /// Has its name and URLs.
-    pub(crate) plan: JoinPlan,
+    pub(crate) plan: RunPlan,
     pub(crate) node: Box<dyn Node>,
     pub(crate) cluster: Arc<dyn RecoveryClient>,
     /// The user as whom etcd would know this client, if any.
@@ -26,13 +26,13 @@ pub struct LocalMember {
 
 impl LocalMember {
     /// Describes the member that `installation` starts. `client_name` is the user as whom etcd would know `cluster`.
-    pub fn new(plan: JoinPlan, installation: Installation, cluster: Arc<EtcdCluster>, client_name: Option<String>) -> Self {
+    pub fn new(plan: RunPlan, installation: Installation, cluster: Arc<EtcdCluster>, client_name: Option<String>) -> Self {
         Self { plan, node: Box::new(InstalledNode::new(installation, Arc::clone(&cluster))), cluster, client_name }
     }
 
     /// Returns what starts it from existing data.
     pub(crate) fn make_spec(&self, identity: Option<Identity>) -> MemberSpec {
-        let JoinPlan { name, peer_urls, client_urls, .. } = self.plan.clone();
+        let RunPlan { name, peer_urls, client_urls, .. } = self.plan.clone();
         let initial_cluster = peer_urls.iter().map(|url| (name.clone(), url.clone())).collect();
         MemberSpec { identity, name, peer_urls, client_urls, initial_cluster, existing: true, started: true }
     }

@@ -2,7 +2,7 @@
 
 use runner_core::cluster::Member;
 use runner_core::diagnosis::{Survey, Witness, make_entry};
-use runner_core::pipeline::{Identity, JoinPlan};
+use runner_core::pipeline::{Identity, RunPlan};
 
 /// What this node knows of its cluster, besides its member's database.
 #[derive(Clone, Debug, Default)]
@@ -29,7 +29,7 @@ impl Candidates {
     /// Begins with the members in this node's database, or else the `remembered` ones. Completes them by their own
     /// answers, or without a database by each list that has this node. All other members in the answers, and the `mentioned` ones, are unlisted.
     pub(crate) fn sort(
-        own: &JoinPlan,
+        own: &RunPlan,
         stored: Option<&[Member]>,
         remembered: &[Member],
         mentioned: &[Member],

@@ -7,7 +7,7 @@ use runner_core::diagnosis::{
     Command, Comparison, Encounter, Fact, Lineage, OldMembers, OriginsError, RecoveryClient, Relation, Verdict, decide,
     relate, suggest_recovery_above,
 };
-use runner_core::pipeline::{Failure, Identity, JoinPlan};
+use runner_core::pipeline::{Failure, Identity, RunPlan};
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_launch::Installation;
@@ -40,7 +40,7 @@ pub struct RestoredData {
 /// Fails if the data is not that of a voter with this node's peer URLs, or if the earlier cluster still works.
 pub async fn check_restored(
     installation: &Installation,
-    plan: &JoinPlan,
+    plan: &RunPlan,
     earlier: &EarlierCluster<'_>,
 ) -> Result<RestoredData, Failure> {
     let (path, staging) = (installation.get_launcher().data_dir_name(), Staging::of(installation));

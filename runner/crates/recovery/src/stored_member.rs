@@ -2,7 +2,7 @@
 
 use runner_core::cluster::{Member, MemberId};
 use runner_core::diagnosis::{Holdings, Lineage, make_entry};
-use runner_core::pipeline::{Identity, JoinPlan};
+use runner_core::pipeline::{Identity, RunPlan};
 
 use crate::Recovery;
 
@@ -11,7 +11,7 @@ pub struct StoredMember<'a> {
     /// Its ids.
     pub identity: Identity,
     /// Its name and URLs, and the endpoints that it was set up with.
-    pub plan: &'a JoinPlan,
+    pub plan: &'a RunPlan,
     /// The members of its cluster.
     pub members: Vec<Member>,
     /// The members that its cluster has removed.
@@ -26,7 +26,7 @@ pub struct StoredMember<'a> {
 
 impl<'a> StoredMember<'a> {
     /// Describes a member of which nothing else is known.
-    pub fn new(identity: Identity, plan: &'a JoinPlan, members: Vec<Member>) -> Self {
+    pub fn new(identity: Identity, plan: &'a RunPlan, members: Vec<Member>) -> Self {
         Self {
             identity,
             plan,

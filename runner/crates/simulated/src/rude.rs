@@ -146,7 +146,7 @@ impl Rude {
         }
         let builder = Simulation::builder().version(self.version).voters(self.voters).write_rate(rate);
         let mut world = World::new(builder.faults(faults).seed(7));
-        world.plan_mut().replaces = self.replaces.map(|which| {
+        world.join_mut().replaces = self.replaces.map(|which| {
             let last = world.simulation.voter(self.voters);
             let member = world.simulation.baseline().members.into_iter().find(|member| member.name == last);
             Replaced { member: member.expect("a voter"), first: which == Replaces::Lost }
@@ -307,7 +307,7 @@ impl Rude {
     fn look(self, world: &World, end: Option<&Conclusion>, obeyed: &[MemberId]) -> Result<(), String> {
         let changes = world.simulation.mutations();
         let list = world.simulation.members();
-        let replaced = world.plan().replaces.as_ref().map(|old| old.member.id);
+        let replaced = world.leaving_member().map(|old| old.id);
         let left = changes.iter().position(|m| m.kind == MutationKind::Removed && Some(m.id) == replaced);
         // Others put a member on this node that votes from the beginning.
         let rejoined = world.simulation.rejoined();

@@ -6,10 +6,13 @@ use std::time::Duration;
 use runner_core::Problem;
 use runner_core::change::Occasion;
 use runner_core::cluster::{Cluster, View};
-use runner_core::pipeline::{Conclusion, Failure, Interrupt, JoinPlan, NodeSource, Operation, Outcome, PolicyEngine};
+use runner_core::pipeline::{
+    Conclusion, Failure, Interrupt, NodeSource, Operation, Outcome, PolicyEngine, RunLimits, RunPlan,
+};
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_core::requirement::{AppliedPolicy, PolicyId};
-use runner_watch::{Connection, Host, Overload, Policy, Rehearsal, Run, WatchEvent, WatchSettings, watch};
+use runner_core::workflow::Workflow;
+use runner_watch::{Connection, Host, Overload, Policy, Rehearsal, Run, Task, WatchEvent, WatchSettings, watch};
 use tokio::time::sleep;
 
 use crate::policy::{SimulatedPolicy, Verdicts};
@@ -49,7 +52,7 @@ struct SimulatedHost<'a> {
     notifiers: (Arc<Verdicts>, Arc<Verdicts>),
     overload: Overload,
     /// The limits of every run. A run's own plan may have shorter ones.
-    base: JoinPlan,
+    limits: RunLimits,
     stop: Interrupt,
     log: Mutex<WatchLog>,
 }
@@ -72,6 +75,7 @@ pub async fn watch_with_file(
     duration: Duration,
 ) -> WatchLog {
     let endpoints = world.simulation.endpoints();
+    let RunPlan { gate, timeouts, stale_learner, on_approval_timeout, silent_learner, .. } = *world.plan();
     let host = SimulatedHost {
         connection: Connection {
             cluster: world.cluster(),
@@ -83,7 +87,7 @@ pub async fn watch_with_file(
         file,
         notifiers: (world.share_verdicts(), Arc::default()),
         overload: Overload::default(),
-        base: JoinPlan { peer_urls: Vec::new(), client_urls: Vec::new(), ..world.plan().clone() },
+        limits: RunLimits { gate, timeouts, stale_learner, on_approval_timeout, silent_learner },
         stop: Interrupt::default(),
         log: Mutex::default(),
         world: world.into(),
@@ -154,17 +158,21 @@ impl Host for SimulatedHost<'_> {
         self.read_policy().map(Some)
     }
 
-    fn new_plan(&self, (): &()) -> JoinPlan {
-        JoinPlan { run: format!("watch-{}", self.log.lock().unwrap().runs.len() + 1), ..self.base.clone() }
+    fn get_limits(&self, (): &()) -> RunLimits {
+        self.limits
     }
 
     async fn execute(&self, (): &(), run: Run) -> Result<Outcome, Failure> {
         let mut world = self.world.lock().await;
-        if let Some(consent) = run.consent {
-            world.with_platform(consent);
+        match run.task {
+            Task::Promote(promotion, consent) => {
+                world.with_platform(consent);
+                world.choose(Workflow::Promote(promotion));
+            }
+            Task::Remove(removal) => world.choose(Workflow::Remove(removal)),
         }
         world.forget_the_run();
-        *world.plan_mut() = run.plan;
+        *world.plan_mut() = RunPlan { run: format!("watch-{}", self.log.lock().unwrap().runs.len() + 1), ..run.plan };
         let conclusion = world.interruptible(Operation::Join, run.interrupt).await;
         let outcome = conclusion.outcome;
         self.log.lock().unwrap().runs.push(conclusion);
@@ -177,7 +185,7 @@ impl Host for SimulatedHost<'_> {
     fn load_notifiers(&self, (): &(), occasion: Occasion) -> Result<Arc<dyn PolicyEngine>, Problem> {
         let (of_world, for_alerts) = &self.notifiers;
         let is_for_world = occasion == Occasion::Voters && of_world.triggers.lock().unwrap().is_told(occasion, None);
-        Ok(SimulatedPolicy::start(if is_for_world { of_world } else { for_alerts }, None, self.base.gate))
+        Ok(SimulatedPolicy::start(if is_for_world { of_world } else { for_alerts }, None, self.limits.gate))
     }
 
     async fn rehearse(&self, (): &(), _cluster: &dyn Cluster, _view: &View, _keys: &PolicyKeys) -> Rehearsal {

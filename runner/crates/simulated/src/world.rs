@@ -8,11 +8,11 @@ use crate::{Builder, By, Faults, Incident, Moment, MutationKind, Simulation};
 use runner_core::cluster::{Cluster, Member, MemberId};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::pipeline::{
-    Backups, Conclusion, DataDir, Failure, Finding, FromData, Gate, Interrupt, JoinPlan, Journal, Operation, Platform,
-    Purpose, Services, Timeouts, check_for_worker, execute, start_from_data,
+    Backups, Conclusion, DataDir, Failure, Finding, FromData, Interrupt, Journal, Launcher as _, Operation, Pipeline,
+    Platform, RunLimits, RunPlan, Services, Trial, start_from_data,
 };
-use runner_core::terms::{OnApprovalTimeout, Outcome, Severity, SilentLearner, StaleLearner};
-use runner_core::workflow::{RemovalCondition, plan_removal};
+use runner_core::terms::{Outcome, Severity};
+use runner_core::workflow::{Initiator, Join, Promotion, Removal, RemovalCondition, Workflow};
 
 /// The etcd versions that are simulated.
 pub const VERSIONS: [&str; 4] = ["3.4.23", "3.5.35", "3.6.16", "3.7.3"];
@@ -28,7 +28,8 @@ pub struct World {
     events: Arc<Events>,
     verdicts: Arc<Verdicts>,
     monitors: Option<Arc<Verdicts>>,
-    plan: JoinPlan,
+    plan: RunPlan,
+    workflow: Workflow,
     platform: Option<Arc<dyn Platform>>,
     backups: Option<Arc<dyn Backups>>,
     over: Option<ClusterWrapper>,
@@ -66,25 +67,16 @@ impl World {
     /// Creates a world with this cluster and a newcomer with the default plan.
     pub fn new(builder: Builder) -> Self {
         let simulation = builder.build();
-        let plan = JoinPlan {
+        let plan = RunPlan {
             run: "run-1".to_owned(),
-            name: NODE.to_owned(),
             peer_urls: vec![simulation.peer_url(NODE)],
             client_urls: vec![simulation.client_url(NODE)],
-            endpoints: simulation.endpoints(),
-            gate: Gate::default(),
-            timeouts: Timeouts::default(),
-            stale_learner: StaleLearner::Wait,
-            silent_learner: SilentLearner::Restart,
-            on_approval_timeout: OnApprovalTimeout::Undo,
-            purpose: Purpose::Voter,
-            most_voters: None,
-            replaces: None,
+            ..RunPlan::new(NODE.to_owned(), simulation.endpoints(), RunLimits::default())
         };
-        Self::with(simulation, plan)
+        Self::with(simulation, plan, Workflow::Join(Join::default()))
     }
 
-    fn with(simulation: Simulation, plan: JoinPlan) -> Self {
+    fn with(simulation: Simulation, plan: RunPlan, workflow: Workflow) -> Self {
         Self {
             simulation,
             journal: Arc::default(),
@@ -92,6 +84,7 @@ impl World {
             verdicts: Arc::default(),
             monitors: None,
             plan,
+            workflow,
             platform: None,
             backups: None,
             over: None,
@@ -103,15 +96,52 @@ impl World {
         Self::new(Simulation::builder().version(version).voters(voters).write_rate(200).faults(faults).seed(7))
     }
 
-    /// Another runner in the same world, with the same plan and a journal of its own.
+    /// Another runner in the same world, with the same plan, the same workflow and a journal of its own.
     pub fn beside(&self, run: &str) -> Self {
-        Self::with(self.simulation.clone(), JoinPlan { run: run.to_owned(), ..self.plan.clone() })
+        Self::with(self.simulation.clone(), RunPlan { run: run.to_owned(), ..self.plan.clone() }, self.workflow.clone())
     }
 
     /// Another runner in the same world, which is to remove this member.
     pub fn plan_removal(&self, member: Member, condition: RemovalCondition) -> Self {
-        let base = JoinPlan { run: "removal".to_owned(), ..self.plan.clone() };
-        Self::with(self.simulation.clone(), plan_removal(base, member, condition))
+        let mut world = self.beside("removal");
+        world.choose_removal(member, condition);
+        world
+    }
+
+    /// Makes the next run this workflow.
+    pub fn choose(&mut self, workflow: Workflow) {
+        self.workflow = workflow;
+    }
+
+    /// Makes the next run the promotion of the newcomer, in the place of a voter if one is given.
+    pub fn choose_promotion(&mut self, lost_voter: Option<Member>, initiator: Initiator) {
+        let learner_version = self.simulation.launcher(NODE).version();
+        self.choose(Workflow::Promote(Promotion { learner_version, lost_voter, initiator }));
+    }
+
+    /// Makes the next run the removal of this member.
+    pub fn choose_removal(&mut self, member: Member, condition: RemovalCondition) {
+        self.plan.name = RunPlan::for_removal(&member, Vec::new(), RunLimits::default()).name;
+        self.choose(Workflow::Remove(Removal { member, condition }));
+    }
+
+    /// The join of the next run.
+    #[track_caller]
+    pub fn join(&self) -> &Join {
+        let Workflow::Join(join) = &self.workflow else { panic!("the next run is no join") };
+        join
+    }
+
+    /// The join of the next run, to be changed before the run starts.
+    #[track_caller]
+    pub fn join_mut(&mut self) -> &mut Join {
+        let Workflow::Join(join) = &mut self.workflow else { panic!("the next run is no join") };
+        join
+    }
+
+    /// The member that is gone if the run succeeds.
+    pub fn leaving_member(&self) -> Option<&Member> {
+        self.workflow.leaving_member()
     }
 
     /// Lets this much time pass in the cluster. Outside of [`virtually`], it stands still.
@@ -124,12 +154,12 @@ impl World {
     }
 
     /// The plan of the run.
-    pub fn plan(&self) -> &JoinPlan {
+    pub fn plan(&self) -> &RunPlan {
         &self.plan
     }
 
     /// The plan of the run, to be changed before the run starts.
-    pub fn plan_mut(&mut self) -> &mut JoinPlan {
+    pub fn plan_mut(&mut self) -> &mut RunPlan {
         &mut self.plan
     }
 
@@ -169,16 +199,23 @@ impl World {
         self.events.0.lock().unwrap().clone()
     }
 
-    /// Runs the operation to its end.
+    /// Runs the operation to its end. [`Operation::Join`] starts a new run of any workflow.
     pub async fn run(&self, operation: Operation) -> Conclusion {
         self.interruptible(operation, Interrupt::default()).await
     }
 
     /// Runs the operation to its end, which the interrupt may bring about earlier.
     pub async fn interruptible(&self, operation: Operation, interrupt: Interrupt) -> Conclusion {
-        let journal = Journal::in_memory(&self.journal).unwrap();
-        let (plan, setup) = (self.plan.clone(), serde_json::Value::Null);
-        execute(tokio::time::Instant::now(), operation, plan, setup, self.services(), journal, interrupt).await
+        let pipeline = self.create_pipeline(interrupt);
+        match (self.workflow.clone(), operation) {
+            (Workflow::Join(join), _) => {
+                let journal = Journal::in_memory(&self.journal).unwrap();
+                pipeline.join(operation, join, self.simulation.launcher(NODE), journal, serde_json::Value::Null).await
+            }
+            (Workflow::Promote(promotion), Operation::Join) => pipeline.promote(promotion).await,
+            (Workflow::Remove(removal), Operation::Join) => pipeline.remove(removal).await,
+            (workflow, _) => panic!("{workflow:?} has no journal for {operation:?}"),
+        }
     }
 
     /// `runner start`: starts the member from its data.
@@ -195,14 +232,12 @@ impl World {
 
     /// Judges the cluster for a worker that wants to join.
     pub async fn check_for_worker(&self) -> Conclusion {
-        let services = self.services();
-        check_for_worker(self.plan.clone(), services, Interrupt::default()).await
+        self.create_pipeline(Interrupt::default()).check(Trial::Worker, None).await
     }
 
-    fn services(&self) -> Services {
-        Services {
+    fn create_pipeline(&self, interrupt: Interrupt) -> Pipeline {
+        let services = Services {
             cluster: self.cluster(),
-            launcher: self.simulation.launcher(NODE),
             backups: self.backups.clone(),
             lock: self.simulation.lock(&self.plan.run, NODE),
             policy: SimulatedPolicy::start(&self.verdicts, self.monitors.as_ref(), self.plan.gate),
@@ -211,7 +246,8 @@ impl World {
             shown_warnings: Arc::default(),
             platform: self.platform.clone(),
             sink: self.events.clone(),
-        }
+        };
+        Pipeline { plan: self.plan.clone(), services, interrupt, started: tokio::time::Instant::now() }
     }
 
     /// Runs the operation, and kills the runner in its k-th call. Returns `None` if the runner died.
@@ -289,7 +325,7 @@ impl World {
     pub fn check_nobody_is_harmed(&self) -> Result<(), String> {
         self.simulation.harms().into_iter().next().map_or(Ok(()), Err)?;
         let (now, before) = (self.simulation.members(), self.simulation.baseline());
-        let replaced = |id| self.plan.replaces.as_ref().is_some_and(|old| old.member.id == id);
+        let replaced = |id| self.leaving_member().is_some_and(|old| old.id == id);
         if let Some(lost) = before.members.iter().find(|m| now.get(m.id).is_none() && !replaced(m.id)) {
             return Err(format!("a member that was there before is gone: {lost:?}"));
         }

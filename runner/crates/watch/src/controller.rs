@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::cluster::{Member, MemberView};
-use runner_core::pipeline::{Absent, Failure, Interrupt, JoinPlan, Outcome};
+use runner_core::pipeline::{Absent, Failure, Interrupt, Outcome, RunLimits, RunPlan};
 use runner_core::terms::RunKind;
-use runner_core::workflow::{Initiator, RemovalCondition, plan_promotion, plan_removal};
+use runner_core::workflow::{Initiator, Promotion, Removal, RemovalCondition};
 use runner_core::{clock, human};
 use tokio::sync::watch::Sender;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::observers::{self, Observer, Sighting, old_members};
 use crate::obstacle::Obstacle;
 use crate::policy::PolicyKeeper;
-use crate::{Connection, Host, Look, Policy, Run, WatchEvent, WatchSettings, Watcher};
+use crate::{Connection, Host, Look, Policy, Run, Task, WatchEvent, WatchSettings, Watcher};
 
 /// How often the host connects anew. Connections outlive their certificates, and a new learner
 /// needs a new connection.
@@ -250,12 +250,12 @@ impl<H: Host> Controller<'_, H> {
         let label = learner.member.label();
         let consent = Arc::new(self.watcher.consent(&learner.member, lost_voter.as_ref()));
         let initiator = Initiator::Watcher { max_voters: self.settings.wanted.voters };
-        let mut run = self.plan_run(|plan| plan_promotion(plan, learner, lost_voter, initiator));
-        run.plan.timeouts.approval = run.plan.timeouts.approval.min(approval_timeout);
-        run.learner_version = learner.status.as_ref().ok().map(|status| status.version.clone());
-        run.consent = Some(consent);
+        let mut limits = self.get_limits();
+        limits.timeouts.approval = limits.timeouts.approval.min(approval_timeout);
+        let plan = RunPlan::for_promotion(learner, self.list_endpoints(), limits);
+        let run = self.prepare_run(plan, Task::Promote(Promotion::new(learner, lost_voter, initiator), consent));
         let interrupted = run.interrupt.undo.clone();
-        let outcome = self.execute(RunKind::Promote, run).await;
+        let outcome = self.execute(run).await;
 
         // The lost voter may have come back meanwhile.
         self.watcher.doubt_lost();
@@ -281,8 +281,10 @@ impl<H: Host> Controller<'_, H> {
             unstarted.forgive(learner.id);
         }
         self.observer.say(format!("removing the learner {}, which nobody has started", learner.label()));
-        let run = self.plan_run(|plan| plan_removal(plan, learner, RemovalCondition::StillAbsent));
-        self.execute(RunKind::Remove, run).await;
+        let plan = RunPlan::for_removal(&learner, self.list_endpoints(), self.get_limits());
+        let removal = Removal { member: learner, condition: RemovalCondition::StillAbsent };
+        let run = self.prepare_run(plan, Task::Remove(removal));
+        self.execute(run).await;
         self.pause()
     }
 
@@ -305,19 +307,32 @@ impl<H: Host> Controller<'_, H> {
         Some(State::Wait(Instant::now() + OLD_MEMBER_RETRY_DELAY))
     }
 
-    fn plan_run(&self, complete: impl FnOnce(JoinPlan) -> JoinPlan) -> Run {
-        // Over the years, all given endpoints may be replaced.
-        let plan = JoinPlan { endpoints: self.watcher.endpoints().to_vec(), ..self.host.new_plan(&self.policy.get().rules) };
+    fn get_limits(&self) -> RunLimits {
+        self.host.get_limits(&self.policy.get().rules)
+    }
+
+    /// Returns today's endpoints. Over the years, all given ones may be replaced.
+    fn list_endpoints(&self) -> Vec<String> {
+        self.watcher.endpoints().to_vec()
+    }
+
+    fn prepare_run(&self, plan: RunPlan, task: Task) -> Run {
         let interrupt = Interrupt { undo: self.stop.undo.child_token(), leave: self.stop.leave.child_token() };
-        Run { plan: complete(plan), learner_version: None, consent: None, interrupt }
+        Run { plan, task, interrupt }
     }
 
     /// Executes the run. Meanwhile follows the policy, the Nodes' consent and the lost voters.
-    async fn execute(&mut self, kind: RunKind, run: Run) -> Outcome {
+    async fn execute(&mut self, run: Run) -> Outcome {
         self.host.report(WatchEvent::RunStarted);
         let (policy, policy_error) = (self.policy.get(), self.policy.get_error());
-        let (undo, consent) = (run.interrupt.undo.clone(), run.consent.clone());
-        let unless = if run.plan.replaces.is_some() { ", unless the lost voter has left already" } else { "" };
+        let undo = run.interrupt.undo.clone();
+        let (kind, consent, has_lost_voter) = match &run.task {
+            Task::Promote(promotion, consent) => {
+                (RunKind::Promote, Some(Arc::clone(consent)), promotion.lost_voter.is_some())
+            }
+            Task::Remove(_) => (RunKind::Remove, None, false),
+        };
+        let unless = if has_lost_voter { ", unless the lost voter has left already" } else { "" };
         let execute = async {
             match policy_error {
                 Some(failure) => Err(failure),

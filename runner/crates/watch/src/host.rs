@@ -7,10 +7,11 @@ use std::time::Duration;
 use runner_core::change::{InitiatorKind, Occasion};
 use runner_core::cluster::{Cluster, View};
 use runner_core::diagnosis::RecoveryClient;
-use runner_core::pipeline::{Failure, Interrupt, JoinLock, JoinPlan, NodeSource, Outcome, PolicyEngine, Selector};
+use runner_core::pipeline::{Failure, Interrupt, JoinLock, NodeSource, Outcome, PolicyEngine, RunLimits, RunPlan, Selector};
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_core::requirement::AppliedPolicy;
 use runner_core::terms::RunKind;
+use runner_core::workflow::{Promotion, Removal};
 use runner_core::{Problem, human};
 
 use crate::{ClusterHealth, Consent, OldMemberCount, Overload, Wanted};
@@ -43,8 +44,8 @@ pub trait Host: Sync {
         is_forced: bool,
     ) -> impl Future<Output = Result<Option<Policy<Self::Rules>>, Failure>>;
 
-    /// Returns a plan with a new id and the limits. The controller adds the endpoints and the members.
-    fn new_plan(&self, rules: &Self::Rules) -> JoinPlan;
+    /// Returns the limits of a run.
+    fn get_limits(&self, rules: &Self::Rules) -> RunLimits;
 
     /// Executes a run, and shows how it went. Fails only if the run cannot start.
     fn execute(&self, rules: &Self::Rules, run: Run) -> impl Future<Output = Result<Outcome, Failure>>;
@@ -105,13 +106,19 @@ pub struct WatchSettings {
 /// A promotion or a removal that the watcher has decided on.
 pub struct Run {
     /// Its plan.
-    pub plan: JoinPlan,
-    /// The learner's version of etcd, if the learner has told it.
-    pub learner_version: Option<String>,
-    /// The platform of a promotion. A removal has none.
-    pub consent: Option<Arc<Consent>>,
+    pub plan: RunPlan,
+    /// What happens to the plan's member.
+    pub task: Task,
     /// Ends the run when the watcher stops, when its policy changes, or when a Node withdraws its consent.
     pub interrupt: Interrupt,
+}
+
+/// What a watcher does with a learner.
+pub enum Task {
+    /// Promotes it, as long as the Nodes consent.
+    Promote(Promotion, Arc<Consent>),
+    /// Removes it.
+    Remove(Removal),
 }
 
 /// What the policy says about the replacement of a dead voter.

@@ -5,7 +5,7 @@
 
 pub use self::consent::Consent;
 pub use self::controller::watch;
-pub use self::host::{Connection, Host, Policy, Rehearsal, Run, WatchEvent, WatchSettings};
+pub use self::host::{Connection, Host, Policy, Rehearsal, Run, Task, WatchEvent, WatchSettings};
 pub use self::observers::old_members::OldMemberCount;
 pub use self::observers::probes::{ClusterHealth, MemberHealth};
 pub use self::overload::Overload;

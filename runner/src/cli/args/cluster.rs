@@ -8,13 +8,12 @@ use runner_config::clusters::ClusterEntry;
 use runner_core::pipeline::Failure;
 use runner_etcd::EtcdCluster;
 use runner_kubernetes::KubernetesSettings;
-use runner_node::discovery::{Found, answers, discovered};
+use runner_node::discovery::{EndpointSearch, Found};
 use runner_node::member::NodeMember;
 use runner_node::member::own_cluster::Local;
 use runner_node::setup::etcd_user::User;
 use runner_node::setup::issuer::connect_reader;
 use runner_node::setup::trust::{Trust, tls_failure};
-use runner_node::urls::endpoint;
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_tls::ClientTls;
@@ -205,21 +204,16 @@ impl ClusterArgs {
         }
     }
 
-    /// Returns the endpoints as full URLs without a trailing slash. Asks Kubernetes for them only if none were given.
+    /// Returns where the cluster is looked for.
+    pub(crate) fn to_search(&self) -> EndpointSearch {
+        let given = self.endpoints.iter().filter(|endpoint| !endpoint.trim().is_empty()).cloned().collect();
+        EndpointSearch { given, own: self.own.clone(), is_plain: self.trust.plain().clients }
+    }
+
+    /// Checks the arguments, and finds the cluster. See [`EndpointSearch::find`].
     pub(crate) async fn found(&self, kubernetes: Option<&KubernetesSettings>) -> Result<Found, Failure> {
         self.trust.check()?;
-        let given: Vec<&String> = self.endpoints.iter().filter(|e| !e.trim().is_empty()).collect();
-        if let Some(settings) = kubernetes.filter(|k| k.required) {
-            answers(settings).await?;
-        }
-        if let Some(own) = &self.own {
-            return Ok(Found { endpoints: own.find_endpoints().await?, ..Found::default() });
-        }
-        if given.is_empty() {
-            return discovered(kubernetes, self.trust.plain().clients).await;
-        }
-        let endpoints: Result<Vec<_>, _> = given.into_iter().map(|e| endpoint(e, self.trust.plain().clients)).collect();
-        Ok(Found { endpoints: endpoints?, ..Found::default() })
+        self.to_search().find(kubernetes).await
     }
 }
 

@@ -1,19 +1,19 @@
 //! The arguments of a join, and how they become a run.
 
 use runner_config::kubeadm::NodeKind;
-use runner_core::pipeline::Failure;
+use runner_core::pipeline::{Failure, RunPlan};
 use runner_core::terms::LauncherKind;
+use runner_core::workflow::Join;
 use runner_kubernetes::Api;
-use runner_launch::{ClusterQuota, UnmanagedLauncher};
+use runner_launch::ClusterQuota;
 use runner_node::discovery::Found;
 use runner_node::kubeadm_config_map;
 use runner_node::member::seal;
 use runner_node::setup::issuer::{Issuer, Purpose};
-use runner_node::setup::launcher::ChosenLauncher;
-use runner_node::setup::planned::{Planned, plan};
+use runner_node::setup::member_setup::MemberSetup;
 use runner_node::setup::route::check_route;
-use runner_node::setup::run_config::{RunConfig, run_config};
-use runner_node::workflows::join::Prepared;
+use runner_node::setup::run_settings::RunSettings;
+use runner_node::workflows::join::{OtherNode, Prepared};
 use runner_policy::choice::NodePolicy;
 use runner_policy::defaults::Defaults;
 use runner_policy::request::PolicyRequest;
@@ -119,17 +119,15 @@ impl JoinArgs {
         if let Some(api) = api.filter(|_| !self.uses_config_map()) {
             notes.extend(kubeadm_config_map::warn_if_unused(&api).await);
         }
-        let mut run_config = RunConfig {
-            notes,
-            certificates: issuer.and_then(|issuer| issuer.temporary),
-            ..run_config(defaults, trust, launcher, chosen, kubernetes)
-        };
+        let mut run = RunSettings { notes, ..RunSettings::new(defaults, chosen, kubernetes) };
         if self.cluster.kubernetes.is_off() {
-            run_config.endpoint_check = None;
+            run.endpoint_check = None;
         }
+        let certificates = issuer.and_then(|issuer| issuer.temporary);
         Ok(Prepared {
-            plan: plan(member.planned, found.endpoints, limits),
-            run_config,
+            plan: member.planned.into_plan(found.endpoints, limits),
+            join: Join::default(),
+            setup: MemberSetup { run, certificates, ..MemberSetup::of(trust, launcher) },
             state,
             passed_flags: self.member.etcd_arg.clone(),
         })
@@ -165,36 +163,34 @@ impl JoinArgs {
     }
 
     /// Checks the arguments and files that concern the cluster. Arguments about a member are not needed.
-    pub(crate) async fn prepare_for_worker(&self, defaults: &Defaults) -> Result<Prepared, Failure> {
-        self.prepare_without_launcher(Planned::nobody(self.member.name(defaults)?), defaults).await
+    pub(crate) async fn prepare_for_worker(&self, defaults: &Defaults) -> Result<OtherNode, Failure> {
+        self.prepare_without_member(self.member.name(defaults)?, defaults).await
     }
 
     /// Prepares a dry run for the member of another machine, with this node's connection and policy.
-    pub(crate) async fn prepare_for_other_node(&self, context: &Context) -> Result<Prepared, Failure> {
+    pub(crate) async fn prepare_for_other_node(&self, context: &Context) -> Result<OtherNode, Failure> {
         let api = self.cluster.kubernetes.api(&context.defaults)?;
         let mut defaults = self.resolve_defaults(api.as_ref(), context).await?;
         // This machine's address is not the other node's.
         defaults.node.advertise_address.take_if(|address| address.is_unspecified());
         let planned = self.member.resolve(&defaults, self.cluster.trust.plain())?.planned;
-        let prepared = self.prepare_without_launcher(planned, &defaults).await?;
-        context.printer.say(&format!(
-            "not checked: the disk, ports, certificates, etcd version and policy file of {}",
-            prepared.plan.name
-        ));
-        Ok(prepared)
+        let mut node = self.prepare_without_member(planned.name, &defaults).await?;
+        (node.plan.peer_urls, node.plan.client_urls) = (planned.peer_urls, planned.client_urls);
+        let name = &node.plan.name;
+        context.printer.say(&format!("not checked: the disk, ports, certificates, etcd version and policy file of {name}"));
+        Ok(node)
     }
 
-    async fn prepare_without_launcher(&self, planned: Planned, defaults: &Defaults) -> Result<Prepared, Failure> {
-        let kubernetes = self.cluster.kubernetes.settings(defaults, &planned.name, false)?;
+    async fn prepare_without_member(&self, name: String, defaults: &Defaults) -> Result<OtherNode, Failure> {
+        let kubernetes = self.cluster.kubernetes.settings(defaults, &name, false)?;
         let chosen = self.read_policy(defaults, false)?;
         let limits = chosen.limits;
         let trust = self.cluster.trust.trust(defaults);
         trust.cluster()?;
         let Found { endpoints, notes, .. } = self.cluster.found(kubernetes.as_ref()).await?;
-        let launcher = ChosenLauncher::Unmanaged(UnmanagedLauncher::default());
-        let run_config = RunConfig { notes, ..run_config(defaults, trust, launcher, chosen, kubernetes) };
-        let state = self.state.resolve(defaults)?.member(&planned.name);
-        Ok(Prepared { plan: plan(planned, endpoints, limits), run_config, state, passed_flags: Vec::new() })
+        let settings = RunSettings { notes, ..RunSettings::new(defaults, chosen, kubernetes) };
+        let state = self.state.resolve(defaults)?.member(&name);
+        Ok(OtherNode { plan: RunPlan::new(name, endpoints, limits), trust, settings, state })
     }
 
     fn read_policy(&self, defaults: &Defaults, is_external: bool) -> Result<NodePolicy, Failure> {
@@ -259,7 +255,7 @@ mod tests {
             assert!(!pki.server().0.exists(), "certificates were written in spite of {wrong}");
         }
         // The client's certificate is among those that are issued, and the run uses it.
-        let trust = prepared(folder.path(), &[]).await.map_err(|e| e.problem).unwrap().run_config.trust;
+        let trust = prepared(folder.path(), &[]).await.map_err(|e| e.problem).unwrap().setup.trust;
         assert!(trust.cert.is_some_and(|cert| cert.ends_with("etcd/healthcheck-client.crt")));
     }
 }

@@ -1,6 +1,7 @@
 //! Arguments that several subcommands share, and how they are merged with the defaults.
 
 pub(crate) mod certificate;
+pub(crate) mod change;
 pub(crate) mod cluster;
 pub(crate) mod departure;
 pub(crate) mod join;

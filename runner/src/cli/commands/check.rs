@@ -1,8 +1,9 @@
 //! `runner check`
 
+use runner_core::pipeline::Trial;
+
 use crate::cli::args::join::{JoinArgs, warn_insecure};
 use crate::cli::invocation::context::{CommandResult, Context};
-use crate::cli::wiring::trial::{NodeRole, check};
 
 /// Arguments of `runner check`: those of a join.
 #[derive(Debug, clap::Args)]
@@ -14,11 +15,24 @@ pub(crate) struct Args {
     join: JoinArgs,
 }
 
+/// Which kind of node is to join.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+enum NodeRole {
+    /// This node, with an etcd member
+    #[default]
+    ControlPlane,
+    /// A node without an etcd member: checks that the control-plane nodes and all etcd members are healthy
+    Worker,
+}
+
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);
-    let prepared = match args.role {
-        NodeRole::ControlPlane => args.join.prepare(false, context).await?,
-        NodeRole::Worker => args.join.prepare_for_worker(&context.defaults).await?,
+    let outcome = match args.role {
+        NodeRole::ControlPlane => args.join.prepare(false, context).await?.check(context).await?,
+        NodeRole::Worker => {
+            let worker = args.join.prepare_for_worker(&context.defaults).await?;
+            worker.to_order().check(Trial::Worker, context).await?
+        }
     };
-    Ok(check(prepared, args.role, context).await?.into())
+    Ok(outcome.into())
 }

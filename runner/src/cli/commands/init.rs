@@ -8,7 +8,6 @@ use runner_core::pipeline::Failure;
 use runner_core::terms::LauncherKind;
 use runner_node::workflows::init;
 use runner_node::workflows::init::Founding;
-use runner_policy::limits::RunLimits;
 
 use crate::cli::args::cluster::TrustArgs;
 use crate::cli::args::kubeadm::KubeadmArgs;
@@ -71,7 +70,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         pki,
         cacert: args.trust.cacert.clone(),
         trust: &|| args.trust.trust(&defaults),
-        limits: RunLimits::of(&defaults),
+        limits: defaults.to_run_limits(),
         start_timeout: args.start_timeout,
         current_data: args.from_data,
         is_dry_run: args.dry_run,

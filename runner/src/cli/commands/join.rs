@@ -1,7 +1,7 @@
 //! `runner join`
 
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::workflow::plan_standby;
+use runner_core::workflow::Role;
 use runner_launch::MemberExit;
 use runner_node::member::process::supervise;
 use runner_node::setup::launcher::ChosenLauncher;
@@ -9,7 +9,6 @@ use runner_node::setup::launcher::ChosenLauncher;
 use crate::cli::args::join::{JoinArgs, warn_insecure};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::signals;
-use crate::cli::wiring::trial::try_plan;
 
 /// Arguments of `runner join`.
 #[derive(Debug, clap::Args)]
@@ -35,14 +34,14 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);
     let mut prepared = args.join.prepare(!args.dry_run, context).await?;
     if args.standby {
-        prepared.plan = plan_standby(prepared.plan);
+        prepared.join.role = Role::Standby;
     }
     if args.dry_run {
-        return Ok(try_plan(prepared.plan, &prepared.run_config, &prepared.state, None, context).await?.into());
+        return Ok(prepared.dry_run(context).await?.into());
     }
-    let outcome = prepared.join(context).await?;
+    let outcome = prepared.execute(context).await?;
     if let (Outcome::Joined | Outcome::StandingBy, true, ChosenLauncher::Process(config)) =
-        (outcome, args.supervise, prepared.run_config.launcher)
+        (outcome, args.supervise, prepared.setup.launcher)
     {
         signals::hand_over();
         context.printer.say("staying in the foreground until the member ends");

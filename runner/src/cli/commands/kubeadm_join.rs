@@ -28,7 +28,6 @@ use crate::cli::args::purpose::PurposeArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::signals;
 use crate::cli::print::output::print_result;
-use crate::cli::wiring::trial::{NodeRole, check};
 use runner_node::member::installer::Installer;
 
 mod printing;
@@ -186,11 +185,7 @@ impl JoinArguments for Arguments<'_> {
         self.join.prepare(joins, &Context { defaults: defaults.clone(), ..self.context.clone() }).await
     }
 
-    async fn check(&self, prepared: Prepared) -> Result<Outcome, Failure> {
-        check(prepared, NodeRole::ControlPlane, self.context).await
-    }
-
     async fn agree(&self, prepared: &Prepared, view: &View, old: &str, agrees: Agrees<'_>) -> Result<Replaced, Failure> {
-        agreed(prepared, view, old, agrees, self.context).await
+        agreed(prepared.to_order(), view, old, agrees, self.context).await
     }
 }

@@ -5,8 +5,10 @@ use runner_core::cluster::MemberId;
 use runner_core::pipeline::{Failure, Outcome};
 use runner_node::setup::trust::Trust;
 use runner_node::workflows::leave::{Departure, Leaving, Parting};
+use runner_node::workflows::managed_cluster::ManagedCluster;
 
-use super::remove;
+use super::remove::{RemovalRequest, remove_member};
+use crate::cli::args::change::ChangeArgs;
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::departure::DepartureArgs;
 use crate::cli::args::plugin::PluginArgs;
@@ -15,7 +17,6 @@ use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::confirm::confirm_departure;
 use crate::cli::print::output::print_result;
-use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
 
 /// Arguments of `runner leave`.
 #[derive(Debug, clap::Args)]
@@ -65,9 +66,10 @@ command can be repeated. Endpoints and certificates are those that the node know
 
 /// The cluster as the arguments name it.
 struct NamedCluster<'a> {
-    cluster: Promotions,
+    cluster: ManagedCluster,
     has_endpoints: bool,
     yes: bool,
+    is_dry_run: bool,
     context: &'a Context,
 }
 
@@ -88,10 +90,9 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
 
     args.cluster.trust.fall_back_to(leaving.trust());
     let has_endpoints = args.cluster.has_endpoints();
-    let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
-    cluster.is_dry_run = args.dry_run;
-    cluster.apply_waiver(args.departure);
-    let mut cluster = NamedCluster { cluster, has_endpoints, yes: args.yes, context };
+    let mut cluster = ChangeArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
+    cluster.checks_endpoint &= !args.departure.ignore_api_endpoint;
+    let mut cluster = NamedCluster { cluster, has_endpoints, yes: args.yes, is_dry_run: args.dry_run, context };
     Ok(leaving.run(&mut cluster, parting, context).await?.into())
 }
 
@@ -114,7 +115,7 @@ impl Departure for NamedCluster<'_> {
     }
 
     fn is_dry_run(&self) -> bool {
-        self.cluster.is_dry_run
+        self.is_dry_run
     }
 
     async fn find(&mut self) -> Result<Vec<String>, Failure> {
@@ -123,8 +124,9 @@ impl Departure for NamedCluster<'_> {
 
     async fn remove(&mut self, id: MemberId, peer_urls: &[String], endpoints: Vec<String>) -> Result<Outcome, Failure> {
         self.cluster.endpoints = endpoints;
-        self.cluster.own_peer_urls = peer_urls.to_vec();
-        remove::remove_member(&self.cluster, &id.to_string(), self.yes, self.context).await
+        let who = id.to_string();
+        let request = RemovalRequest { who: &who, own_peer_urls: peer_urls, yes: self.yes, is_dry_run: self.is_dry_run };
+        remove_member(&self.cluster, request, self.context).await
     }
 
     fn confirm(&self, question: &str, name: &str) -> Result<(), Failure> {

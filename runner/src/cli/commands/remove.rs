@@ -4,12 +4,14 @@ use runner_core::change::ChangeKind;
 use runner_core::cluster::View;
 use runner_core::cluster::oracle::{Change, Situation};
 use runner_core::diagnosis::{Links, OldMembers, RecoveryClient, describe_old, explain_refused_removal};
-use runner_core::pipeline::{Failure, Outcome, observe_led};
-use runner_core::workflow::{RemovalCondition, check_removal, choose_removal_condition, plan_removal};
+use runner_core::pipeline::{Failure, Outcome, RunPlan, observe_led};
+use runner_core::workflow::{Removal, RemovalCondition, Workflow, check_removal, choose_removal_condition};
 use runner_node::host::Host as _;
+use runner_node::workflows::managed_cluster::ManagedCluster;
 use runner_report::plan;
 
 use super::plan::{is_listed, member};
+use crate::cli::args::change::ChangeArgs;
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::departure::DepartureArgs;
 use crate::cli::args::plugin::PluginArgs;
@@ -18,7 +20,7 @@ use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::signals;
 use crate::cli::print::confirm::{can_ask, confirm_departure};
 use crate::cli::print::output::print_result;
-use crate::cli::wiring::promotions::{PromotionArgs, Promotions};
+use crate::cli::print::policy_notes::print_policy_notes;
 
 /// Arguments of `runner remove`.
 #[derive(Debug, clap::Args)]
@@ -57,11 +59,23 @@ To put another node in its place, use `runner replace`, which checks that node f
 runner refuses unless a quorum of the voters that stay applies a test entry. A leader hands over first. \
 Of a policy, the backup and the notifiers apply, and the checks that have `remove` among their `operations`.";
 
+/// Which member is to be removed, and how.
+#[derive(Clone, Copy)]
+pub(crate) struct RemovalRequest<'a> {
+    /// Its name or id.
+    pub(crate) who: &'a str,
+    /// The peer URLs of this node, if its own member is removed.
+    pub(crate) own_peer_urls: &'a [String],
+    /// Whether the operator has agreed already.
+    pub(crate) yes: bool,
+    pub(crate) is_dry_run: bool,
+}
+
 pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
     args.cluster.use_own_member(&args.state, context).await?;
-    let mut cluster = PromotionArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
-    cluster.is_dry_run = args.dry_run;
-    cluster.apply_waiver(args.departure);
+    let mut cluster = ChangeArgs::new(args.cluster, args.plugins, args.state).prepare(context)?;
+    cluster.checks_endpoint &= !args.departure.ignore_api_endpoint;
+    let request = RemovalRequest { who: &args.member, own_peer_urls: &[], yes: args.yes, is_dry_run: args.dry_run };
     cluster.find().await?;
     let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
     if !is_listed(&view, &args.member) {
@@ -70,11 +84,11 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
             print_result(Outcome::Removed, format!("{} is not a member; nothing was changed", args.member), false, context);
             return Ok(Outcome::Removed.into());
         }
-        if take_off_old_member(&cluster, &view, &args.member, args.yes, context).await? {
+        if take_off_old_member(&cluster, &view, request, context).await? {
             return Ok(Outcome::Removed.into());
         }
     }
-    Ok(remove_seen(&cluster, &view, &args.member, args.yes, context).await?.into())
+    Ok(remove_seen(&cluster, &view, request, context).await?.into())
 }
 
 /// Warns, and returns nobody, if the list cannot be read.
@@ -87,17 +101,16 @@ async fn read_old_members(client: &dyn RecoveryClient, view: &View, context: &Co
 
 /// Takes a member that a recovery has left behind off the cluster's list. Returns false if there is no such member.
 async fn take_off_old_member(
-    cluster: &Promotions,
+    cluster: &ManagedCluster,
     view: &View,
-    who: &str,
-    yes: bool,
+    RemovalRequest { who, yes, is_dry_run, .. }: RemovalRequest<'_>,
     context: &Context,
 ) -> Result<bool, Failure> {
     let client = cluster.trust.cluster()?;
     let old = read_old_members(&*client, view, context).await;
     let Some(member) = old.choose_gone(&*client, who, |text| context.warn(text)).await? else { return Ok(false) };
     let label = describe_old(member);
-    if cluster.is_dry_run {
+    if is_dry_run {
         print_result(Outcome::Removed, format!("{label} would be taken off the list of old members"), false, context);
         return Ok(true);
     }
@@ -113,22 +126,20 @@ async fn take_off_old_member(
     Ok(true)
 }
 
-/// Removes the member of this name or id, after a question unless `yes`. `runner leave` uses it, too.
+/// Removes the member, after a question unless the operator has agreed. `runner leave` uses it, too.
 pub(crate) async fn remove_member(
-    cluster: &Promotions,
-    who: &str,
-    yes: bool,
+    cluster: &ManagedCluster,
+    request: RemovalRequest<'_>,
     context: &Context,
 ) -> Result<Outcome, Failure> {
     let view = observe_led(&*cluster.trust.cluster()?, &cluster.endpoints).await?;
-    remove_seen(cluster, &view, who, yes, context).await
+    remove_seen(cluster, &view, request, context).await
 }
 
 async fn remove_seen(
-    cluster: &Promotions,
+    cluster: &ManagedCluster,
     view: &View,
-    who: &str,
-    yes: bool,
+    RemovalRequest { who, own_peer_urls, yes, is_dry_run }: RemovalRequest<'_>,
     context: &Context,
 ) -> Result<Outcome, Failure> {
     let client = cluster.trust.cluster()?;
@@ -157,25 +168,30 @@ async fn remove_seen(
     if view.leader == Some(id) {
         printer.say(&printer.stderr.style.clean(&format!("{label} is the leader, and hands over to another voter first")));
     }
-    let make_plan = || plan_removal(cluster.new_plan(), seen.member.clone(), condition);
-    if !yes && !cluster.is_dry_run {
+    let removal = Removal { member: seen.member.clone(), condition };
+    let make_plan = || RunPlan {
+        peer_urls: own_peer_urls.to_vec(),
+        ..RunPlan::for_removal(&seen.member, cluster.endpoints.clone(), cluster.get_limits())
+    };
+    if is_dry_run {
+        return cluster.dry_run(&make_plan(), Workflow::Remove(removal), context).await;
+    }
+    if !yes {
         // Nobody should answer a question, and be refused afterwards. A script that reads JSON expects a single run.
         if can_ask() && context.global.output == Output::Text {
-            let checked = cluster.try_removal(make_plan(), context).await?;
+            let checked = cluster.dry_run(&make_plan(), Workflow::Remove(removal.clone()), context).await?;
             if checked.exit_status() != 0 {
                 return Ok(checked);
             }
             signals::exit_at_signal();
         } else {
-            cluster.print_policy_notes(ChangeKind::Remove, context);
+            print_policy_notes(&cluster.policies.sources.own, ChangeKind::Remove, None, context);
         }
         let running = if condition == RemovalCondition::Always { ", which is running," } else { "" };
         let question = format!("Remove {label} ({id}){running} permanently? Its data can never be used again.");
         confirm_departure(&question, &label, "remove")?;
     }
 
-    if !cluster.is_dry_run {
-        old.take_off_succeeded(&*client).await;
-    }
-    cluster.remove(make_plan(), || signals::listen_for_removal(printer), context).await
+    old.take_off_succeeded(&*client).await;
+    cluster.remove(&make_plan(), removal, || signals::listen_for_removal(printer), context).await
 }

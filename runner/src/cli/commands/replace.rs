@@ -2,7 +2,9 @@
 
 use runner_core::change::ChangeKind;
 use runner_core::cluster::View;
-use runner_core::pipeline::{Failure, Replaced, observe_led, plan_replacement};
+use runner_core::pipeline::{Failure, Replaced, Trial, observe_led, plan_replacement};
+use runner_core::workflow::{Join, Workflow};
+use runner_node::run::RunOrder;
 use runner_node::workflows::history::check_was_member;
 use runner_node::workflows::join::Prepared;
 
@@ -12,7 +14,6 @@ use crate::cli::args::join::{JoinArgs, warn_insecure};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::print::confirm::confirm_departure;
 use crate::cli::print::policy_notes::print_policy_notes;
-use crate::cli::wiring::trial::try_plan;
 
 /// Arguments of `runner replace`.
 #[derive(Debug, clap::Args)]
@@ -50,27 +51,37 @@ If the old member leads, the leadership moves first, so that the new member gets
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     warn_insecure(&args.join, context);
-    let mut prepared = match args.for_other_node {
-        true => args.join.prepare_for_other_node(context).await?,
-        false => prepare_this_node(&args, context).await?,
-    };
-    // The endpoint can be moved between a dry run for another node and its join.
-    if args.departure.ignore_api_endpoint || args.for_other_node {
-        prepared.run_config.endpoint_check = None;
+    if args.for_other_node {
+        let mut node = args.join.prepare_for_other_node(context).await?;
+        // The endpoint can be moved between a dry run for another node and its join.
+        node.settings.endpoint_check = None;
+        let join = choose_join(&args, node.to_order(), context).await?;
+        return Ok(node.to_order().check(Trial::DryRun(Workflow::Join(join)), context).await?.into());
     }
-    let view = observe_led(&*prepared.run_config.cluster()?, &prepared.plan.endpoints).await?;
-    if args.if_present && has_left(&prepared, &view, &args.old)? {
-        check_was_member(&*prepared.run_config.cluster()?, &view, &args.old).await?;
+
+    let mut prepared = prepare_this_node(&args, context).await?;
+    if args.departure.ignore_api_endpoint {
+        prepared.setup.run.endpoint_check = None;
+    }
+    prepared.join = choose_join(&args, prepared.to_order(), context).await?;
+    if args.dry_run {
+        return Ok(prepared.dry_run(context).await?.into());
+    }
+    Ok(prepared.execute(context).await?.into())
+}
+
+/// Returns the join in the place of the old member, or a plain one if `--if-present` allows that.
+async fn choose_join(args: &Args, order: RunOrder<'_>, context: &Context) -> Result<Join, Failure> {
+    let view = observe_led(&*order.create_client()?, &order.plan.endpoints).await?;
+    if args.if_present && has_left(order, &view, &args.old)? {
+        check_was_member(&*order.create_client()?, &view, &args.old).await?;
         let members: Vec<_> = view.members.iter().map(|seen| seen.member.label()).collect();
         let text = format!("there is no {} to replace, so this node only joins {}", args.old, members.join(", "));
         context.printer.say(&context.printer.stderr.style.clean(&text));
-    } else {
-        prepared.plan.replaces = Some(agreed(&prepared, &view, &args.old, |_| args.yes || args.dry_run, context).await?);
+        return Ok(Join::default());
     }
-    if args.dry_run {
-        return Ok(try_plan(prepared.plan, &prepared.run_config, &prepared.state, None, context).await?.into());
-    }
-    Ok(prepared.join(context).await?.into())
+    let replaced = agreed(order, &view, &args.old, |_| args.yes || args.dry_run, context).await?;
+    Ok(Join { replaces: Some(replaced), ..Join::default() })
 }
 
 async fn prepare_this_node(args: &Args, context: &Context) -> Result<Prepared, Failure> {
@@ -88,8 +99,8 @@ async fn prepare_this_node(args: &Args, context: &Context) -> Result<Prepared, F
 }
 
 /// Whether no member has this name or id, except for a successor of the same name on this node.
-fn has_left(prepared: &Prepared, view: &View, old: &str) -> Result<bool, Failure> {
-    let own = prepared.state.read_member_id()?;
+fn has_left(order: RunOrder<'_>, view: &View, old: &str) -> Result<bool, Failure> {
+    let own = order.state.read_member_id()?;
     let mut others = view.clone();
     others.members.retain(|seen| !(Some(seen.member.id) == own && seen.member.name == old && seen.status.is_ok()));
     Ok(!old.is_empty() && !is_listed(&others, old))
@@ -98,16 +109,16 @@ fn has_left(prepared: &Prepared, view: &View, old: &str) -> Result<bool, Failure
 /// Finds the member that is to leave, and checks that it may. Then asks, unless the operator `agrees` already. Changes
 /// nothing.
 pub(crate) async fn agreed(
-    prepared: &Prepared,
+    order: RunOrder<'_>,
     view: &View,
     old: &str,
     agrees: impl Fn(&Replaced) -> bool,
     context: &Context,
 ) -> Result<Replaced, Failure> {
-    let cluster = prepared.run_config.cluster()?;
+    let cluster = order.create_client()?;
     let seen = member(view, old)
         .map_err(|missing| missing.hint("if it has left already, join this node without replacing a member"))?;
-    let (label, id, new) = (seen.member.label(), seen.member.id, &prepared.plan.name);
+    let (label, id, new) = (seen.member.label(), seen.member.id, &order.plan.name);
     let replaced = plan_replacement(&*cluster, view, id).await?;
     let state_of_it = match replaced.first {
         _ if replaced.member.learner => "is a learner",
@@ -120,8 +131,7 @@ pub(crate) async fn agreed(
         if replaced.first { format!("right before {new} is added") } else { format!("once {new} is a verified voter") };
     let question = format!("{label} ({id}) {state_of_it}. Remove it permanently, {when}?");
     if !agrees(&replaced) {
-        let log_dir = prepared.run_config.launcher.log_dir();
-        print_policy_notes(&prepared.run_config.policy, ChangeKind::Replace, log_dir.as_deref(), context);
+        print_policy_notes(&order.settings.policy, ChangeKind::Replace, order.locate_log_dir().as_deref(), context);
         confirm_departure(&question, &label, "replace")?;
     }
     Ok(replaced)

@@ -5,7 +5,7 @@ use std::path::Path;
 use runner_core::pipeline::Failure;
 use runner_node::member::installer::list_join_flags;
 use runner_node::setup::launcher::ChosenLauncher;
-use runner_node::setup::run_config::RunConfig;
+use runner_node::setup::member_setup::MemberSetup;
 use runner_node::workflows::recover::Ending;
 use runner_recovery::{JoinMethod, Phase, Recovery, list_next_steps};
 
@@ -20,7 +20,7 @@ pub(crate) fn print_ending(Ending { recovery, is_changed, ended }: Ending, conte
     if recovery.phase == Phase::Recovered {
         print_outcome(&recovery, is_changed, context)?;
     }
-    let commands = context.commands.for_run(&recovery.plan.client_urls, &RunConfig::read(&recovery.setup)?.trust);
+    let commands = context.commands.for_run(&recovery.plan.client_urls, &MemberSetup::decode(&recovery.setup)?.trust);
     ended.map(|()| ExitStatus::Success).map_err(|mut error| {
         commands.bind(&mut error);
         error
@@ -37,7 +37,7 @@ pub(crate) fn print_outcome(recovery: &Recovery, is_changed: bool, context: &Con
         let state = if recovery.was_running { "is started again" } else { "is stopped as before" };
         say(&format!("undone: {name} has its old data, and {state}"));
     } else {
-        let config = RunConfig::read(&recovery.setup)?;
+        let config = MemberSetup::decode(&recovery.setup)?;
         let flags = list_join_flags(&config.launcher, &recovery.plan.peer_urls, &recovery.plan.client_urls);
         let is_kubeadm = matches!(config.launcher, ChosenLauncher::StaticPod(_)) && Path::new(KUBEADM_ADMIN_CONFIG).exists();
         let method = match config.launcher {

@@ -1,21 +1,22 @@
-//! Lets the node's workflows print, hear signals and execute runs.
+//! Lets the node's workflows print, hear signals and show runs.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::Cluster as _;
-use runner_core::pipeline::{Failure, Finding, Interrupt, Outcome};
+use runner_core::pipeline::{Failure, Finding, Interrupt};
 use runner_core::run_log::RunLog;
-use runner_node::host::{Host, OpenRun, Signals};
+use runner_node::host::{Host, RunOutline, RunReport, Signals};
 use runner_node::setup::trust::Trust;
 use runner_node::state::MemberState;
 use runner_policy::defaults::Defaults;
 use runner_report::RunRecord;
 use tokio::time::timeout;
 
-use super::execution::execute_until;
 use super::policy_status::OwnPolicy;
+use super::run_report::TerminalReport;
 use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::Context;
 use crate::cli::invocation::signals;
@@ -85,8 +86,8 @@ impl Host for Context {
         own.notify(&keys.list_stored(), log, None, trust, endpoints, self).await;
     }
 
-    async fn execute(&self, run: OpenRun<'_>) -> Result<Outcome, Failure> {
-        execute_until(run, self, |_| self.listen()).await
+    fn open_report(&self, run: RunOutline<'_>) -> Arc<dyn RunReport> {
+        Arc::new(TerminalReport::open(run, self))
     }
 }
 

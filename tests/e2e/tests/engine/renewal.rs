@@ -4,7 +4,7 @@ use std::fs;
 use std::net::TcpStream;
 use std::path::Path;
 
-use runner_core::pipeline::{Journal, JournalState, Record};
+use runner_core::pipeline::{Beginning, Journal, JournalState, Record};
 use runner_harness::{
     EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Tls, every_minor, newest, running_on, set_ca_end, write_node,
 };
@@ -93,11 +93,12 @@ async fn a_running_member_serves_its_renewed_certificates() {
 
 /// Describes the running member as if its certificates were in `folder`.
 fn write_journal_with_other_folder(state: &JournalState, node: &Node, folder: &Path) {
-    let (plan, setup) = state.begun.clone().unwrap();
+    let Beginning { plan, join, setup } = state.begun.clone().unwrap();
     let setup = setup.to_string().replace(node.pki_dir.to_str().unwrap(), folder.to_str().unwrap());
     let (before, data_dir) = state.before.clone().unwrap();
     let mut journal = Journal::open(&node.state_dir.join("n1/journal")).unwrap();
-    journal.write(Record::Begun { plan: Box::new(plan), setup: serde_json::from_str(&setup).unwrap() }).unwrap();
+    let setup = serde_json::from_str(&setup).unwrap();
+    journal.write(Record::Begun(Box::new(Beginning { plan, join, setup }))).unwrap();
     journal.write(Record::AddIntended { before, data_dir }).unwrap();
     journal.write(Record::Adopted { id: state.member().unwrap() }).unwrap();
 }

@@ -10,7 +10,7 @@ use super::adoption::Adoption;
 use super::backoff::observed;
 use super::backup_sources::sources;
 use super::findings;
-use super::plan::workflow::{RemovalCondition, Role, Workflow};
+use super::plan::workflow::{Join, Removal, RemovalCondition, Role, Workflow};
 use super::run::Run;
 use super::{Failure, Source};
 use crate::cluster::View;
@@ -29,19 +29,19 @@ pub(super) fn is_due(run: &Run) -> bool {
     let state = run.journal.state();
     run.services.backups.is_some()
         && match run.workflow {
-            Workflow::Join { role: Role::Standby, .. } if run.checks.is_redundant => false,
-            Workflow::Join { .. } => !state.promoted && !state.replace_intended,
-            Workflow::Promote { .. } => !state.replace_intended,
+            Workflow::Join(Join { role: Role::Standby, .. }) if run.checks.is_redundant => false,
+            Workflow::Join(_) => !state.promoted && !state.replace_intended,
+            Workflow::Promote(_) => !state.replace_intended,
             // A learner that never ran has no data and no vote, and a watcher that tries again and
             // again would replace the useful backups.
-            Workflow::Remove { condition, .. } => condition != RemovalCondition::StillAbsent,
+            Workflow::Remove(Removal { condition, .. }) => condition != RemovalCondition::StillAbsent,
         }
 }
 
 /// Whether there is nothing to change, because the run's member votes already.
 async fn has_nothing_to_change(run: &Run, view: &View) -> Result<bool, Failure> {
     Ok(match run.workflow {
-        Workflow::Remove { .. } => false,
+        Workflow::Remove(_) => false,
         _ => matches!(run.adoption(&view.list()).await?, Adoption::Voter(_)),
     })
 }

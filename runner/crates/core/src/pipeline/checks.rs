@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use super::Finding;
 use super::adoption::{AT_OTHER_URL, Adoption};
-use super::plan::JoinPlan;
+use super::plan::RunPlan;
 use super::plan::workflow::Workflow;
 use super::versions;
 use crate::cluster::oracle::{Answer, Change, Forecast, Situation};
@@ -62,7 +62,7 @@ pub(crate) fn ample_room(database: u64) -> u64 {
 }
 
 /// Checks an observation of the cluster for the join of this node's member.
-pub fn built_in(view: &View, plan: &JoinPlan, adoption: &Adoption, joiner: Joiner<'_>) -> Vec<Finding> {
+pub fn built_in(view: &View, plan: &RunPlan, workflow: &Workflow, adoption: &Adoption, joiner: Joiner<'_>) -> Vec<Finding> {
     let Joiner { ours, version, quota, room, only_checked } = joiner;
     let mut findings = Vec::new();
     quorum_now(view, &mut findings);
@@ -73,8 +73,10 @@ pub fn built_in(view: &View, plan: &JoinPlan, adoption: &Adoption, joiner: Joine
     if only_checked {
         half_empty_database(view, &mut findings);
     }
-    alarms(view, plan.replaces.as_ref().map(|old| &old.member), &mut findings);
-    learners(view, plan, ours, &mut findings);
+    alarms(view, workflow.leaving_member(), &mut findings);
+    if !workflow.is_promotion() {
+        learners(view, plan, ours, &mut findings);
+    }
     views_agree(view, ours, &mut findings);
     names(view, plan, ours, &mut findings);
     peers_use_tls(view, plan, ours, &mut findings);
@@ -203,7 +205,7 @@ fn quorum_if_the_newcomer_dies(view: &View, ours: Option<MemberId>, findings: &m
 /// Checks whether etcd would refuse to add a member, by the rule of the leader's version. If a voter is down, etcd
 /// refuses until that voter is back or removed, and a join would only wait for that. A voter that does not answer
 /// runner may still be connected to the other members, and only that counts for etcd, so the message names the voter.
-fn add_refused(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &mut Vec<Finding>) {
+fn add_refused(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: &mut Vec<Finding>) {
     if ours.is_some() || findings.iter().any(|f| f.severity == Severity::Error) {
         return;
     }
@@ -334,10 +336,7 @@ pub(crate) fn alarms(view: &View, replaced: Option<&Member>, findings: &mut Vec<
     }
 }
 
-fn learners(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &mut Vec<Finding>) {
-    if Workflow::parse(plan).is_ok_and(|workflow| workflow.is_promotion()) {
-        return;
-    }
+fn learners(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: &mut Vec<Finding>) {
     for learner in view.list().learners().filter(|m| Some(m.id) != ours && !m.has_peer_urls(&plan.peer_urls)) {
         let text = format!(
             "{} ({}, {}) is already a learner, and etcd allows only one by default",
@@ -397,7 +396,7 @@ fn role(learner: bool) -> &'static str {
 
 /// Checks that no other member has this node's name: nobody could tell the two apart in messages, and a member that is
 /// later added without runner would not start, because etcd merges members of one name.
-fn names(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &mut Vec<Finding>) {
+fn names(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: &mut Vec<Finding>) {
     let taken = view
         .members
         .iter()
@@ -410,7 +409,7 @@ fn names(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &mut Ve
 
 /// Looks for voters whose peer URLs use TLS where the new member's use none, or the other way round. As a rule, neither side has
 /// what it needs to connect to the other one. In a cluster that is changing from one to the other, some voters may have it.
-fn peers_use_tls(view: &View, plan: &JoinPlan, ours: Option<MemberId>, findings: &mut Vec<Finding>) {
+fn peers_use_tls(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: &mut Vec<Finding>) {
     let secure = |urls: &[String]| urls.iter().any(|url| url.starts_with("https://"));
     let (list, own) = (view.list(), secure(&plan.peer_urls));
     let others = list.voters().filter(|voter| Some(voter.id) != ours);

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::backoff::Backoff;
 use super::run::Run;
-use super::{DataDir, Failure, Identity};
+use super::{DataDir, Failure, Identity, Launcher};
 use crate::Problem;
 use crate::cluster::remedy::{Only, Remedy};
 use crate::cluster::{Member, MemberId, MemberList};
@@ -36,17 +36,17 @@ pub(super) enum Claim {
 /// # Errors
 ///
 /// Fails if the cluster or the node's data cannot be read. Nothing is known then.
-pub(super) async fn claim(run: &mut Run) -> Result<Claim, Failure> {
+pub(super) async fn claim(run: &mut Run, launcher: &dyn Launcher) -> Result<Claim, Failure> {
     let mut backoff = Backoff::new(Step::Undo, run.plan.timeouts.undo);
     loop {
         match run.member_list().await {
             Ok(list) => {
-                let dir = run.services.launcher.data_dir().await.map_err(Failure::launch)?;
-                let path = run.services.launcher.data_dir_name();
+                let dir = launcher.data_dir().await.map_err(Failure::launch)?;
+                let path = launcher.data_dir_name();
                 let mut claim = judge(run, &list, &dir, &path);
                 if let (Claim::Open, Some(id)) = (&claim, added_learner(run, &list)) {
                     let whose = Identity { cluster_id: list.cluster_id, member_id: id };
-                    let shows = run.services.launcher.taken_over(&whose).await.map_err(Failure::launch)?;
+                    let shows = launcher.taken_over(&whose).await.map_err(Failure::launch)?;
                     claim = shows.map_or(Claim::Open, |shows| Claim::Shared(id, shows));
                 }
                 // An add without an answer may still take effect, and no other run would remove the new member.

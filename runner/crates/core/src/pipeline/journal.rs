@@ -17,13 +17,16 @@ use rustix::fs::{FallocateFlags, FileType, OFlags};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
 
-use super::{DataDir, Identity, JoinPlan};
+pub use self::beginning::{Beginning, stored_plan};
+use super::{DataDir, Failure, Identity};
 use crate::clock;
 use crate::cluster::{MemberId, MemberList};
 use crate::lockable_file::LockableFile;
 use crate::owned::{ours, refused};
 use crate::terms::Outcome;
 use crate::user_file::{check_size, describe_excess};
+
+mod beginning;
 
 /// The size of the largest journal that is read. One usually has a few KiB, but 0.1.0 has kept all of a run's rule files in it.
 const MAX_JOURNAL_BYTES: u64 = 64 << 20;
@@ -33,12 +36,7 @@ const MAX_JOURNAL_BYTES: u64 = 64 << 20;
 #[serde(tag = "record", rename_all = "kebab-case", rename_all_fields = "camelCase")]
 pub enum Record {
     /// The run began.
-    Begun {
-        /// The plan of the run.
-        plan: Box<JoinPlan>,
-        /// What the command needs to create the same launcher, lock and plugins again. The pipeline does not read it.
-        setup: serde_json::Value,
-    },
+    Begun(Box<Beginning>),
     /// Another member's database is about to be copied to this node. Only journals up to runner 0.3.0 have copies.
     CopyIntended {
         /// The state of the data directory before the copy. What was in it does not belong to this run.
@@ -103,8 +101,8 @@ pub enum Record {
 /// The state of a run, as its journal's records describe it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct JournalState {
-    /// The plan and the command's setup, or `None` if no run has begun.
-    pub begun: Option<(JoinPlan, serde_json::Value)>,
+    /// The join as it was requested, or `None` if no run has begun.
+    pub begun: Option<Beginning>,
     /// The state of the data directory before the first copy, or `None` if no copy was intended.
     pub copy_intended: Option<DataDir>,
     /// Whether the member whose place the new one takes may have been removed before the new one was added.
@@ -296,8 +294,13 @@ impl Journal {
         Some(Self::peek(path).ok()??.state)
     }
 
-    /// Opens a journal in memory, and reads the records in `lines`. It is for checks, which leave no journal, and for
-    /// the simulated cluster, where `lines` survives a simulated crash.
+    /// Creates a journal that ends with the process, for a run that has nothing to resume or to undo.
+    pub(super) fn transient() -> Self {
+        Self { store: Box::new(MemoryStore(Arc::default())), state: JournalState::default(), place: "(memory)".to_owned() }
+    }
+
+    /// Opens a journal in memory, and reads the records in `lines`. It is for the simulated cluster, where `lines` survives a
+    /// simulated crash.
     pub fn in_memory(lines: &Arc<Mutex<Vec<u8>>>) -> Result<Self, JournalError> {
         let place = "(memory)".to_owned();
         let mut held = lines.lock().unwrap_or_else(PoisonError::into_inner);
@@ -341,7 +344,7 @@ impl Journal {
 impl JournalState {
     fn apply(&mut self, record: Record) {
         match record {
-            Record::Begun { plan, setup } => self.begun = Some((*plan, setup)),
+            Record::Begun(beginning) => self.begun = Some(*beginning),
             // The first record counts: later, the directory may have been created by this run.
             Record::CopyIntended { data_dir } => drop(self.copy_intended.get_or_insert(data_dir)),
             Record::ReplaceIntended => self.replace_intended = true,
@@ -374,6 +377,15 @@ impl JournalState {
         }
     }
 
+    /// Returns the join as it was requested.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no run has begun.
+    pub fn require_beginning(&self) -> Result<&Beginning, Failure> {
+        self.begun.as_ref().ok_or_else(|| Failure::bad_input("the journal holds no run"))
+    }
+
     /// Returns the client URLs of the voters, as far as they are known.
     pub fn endpoints(&self) -> impl Iterator<Item = &String> {
         self.members.iter().flat_map(MemberList::voters).flat_map(|member| &member.client_urls)
@@ -388,7 +400,7 @@ impl JournalState {
     /// Returns the members before the run's first change, or `None` if no add was intended.
     pub fn members_at_start(&self) -> Option<MemberList> {
         let mut list = self.before.as_ref()?.0.clone();
-        let replaced = self.begun.as_ref().and_then(|(plan, _)| plan.replaces.as_ref());
+        let replaced = self.begun.as_ref().and_then(|begun| begun.join.replaces.as_ref());
         // A member that leaves first is gone by the time of the add.
         if let Some(old) = replaced.filter(|old| list.get(old.member.id).is_none()) {
             list.members.push(old.member.clone());

@@ -3,18 +3,19 @@
 //!
 //! A join is `discover → check → (backup) → lock → (replace) → add-learner → start-member → sync → promote →
 //! verify → announce`. Each step first observes and then acts, so that a run can be repeated from any point.
-//! [`execute`] chooses the workflow that a plan asks for, and reports its end.
+//! [`Pipeline`] has a method for each operation.
 
 pub use absent::Absent;
 pub use backup::backup_source;
-pub use execute::{Operation, execute};
+pub use execute::{Operation, Pipeline};
 pub use failure::Failure;
 pub use gate::{GateDecision, Window};
-pub use journal::{Journal, JournalError, JournalState, Peeked, Record};
+pub use journal::{Beginning, Journal, JournalError, JournalState, Peeked, Record, stored_plan};
 pub use leave::Membership;
 pub use liveness::{surely_takes_part, takes_part};
 pub use outcome::Conclusion;
-pub use plan::{Gate, JoinPlan, Purpose, Replaced, Timeouts};
+pub use plan::workflow::Replaced;
+pub use plan::{Gate, RunLimits, RunPlan, Timeouts};
 pub use ports::backups::{Backup, Backups, Source, Tell};
 pub use ports::launcher::{
     DEFAULT_ELECTION_TIMEOUT, DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started,
@@ -34,7 +35,7 @@ pub use selector::{NodeMetadata, NodeSource, Selector};
 pub use start::{FromData, start_from_data};
 pub use versions::find_untested;
 pub use waiver::Waiver;
-pub use workflows::{check_for_worker, check_only};
+pub use workflows::Trial;
 
 pub use crate::terms::{FailurePolicy, FaultKind, Mode, OnApprovalTimeout, Outcome, Severity, SilentLearner, StaleLearner};
 

@@ -5,22 +5,20 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::Newcomer;
-use crate::cluster::Member;
+use crate::cluster::{Member, MemberView};
 use crate::terms::{OnApprovalTimeout, SilentLearner, StaleLearner};
 
 pub(crate) mod continuation;
 pub(crate) mod workflow;
 
-/// The plan of one join, as it was requested. It is kept in the journal, so that `resume` and `rollback` need no
-/// arguments.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct JoinPlan {
+/// Which member a run is about, where its cluster is, and how long the run waits. A workflow says what happens to the member.
+#[derive(Clone, Debug, PartialEq)]
+pub struct RunPlan {
     /// The run's id.
     pub run: String,
     /// The member's name.
     pub name: String,
-    /// Its peer URLs.
+    /// Its peer URLs. A removal has them only if it runs on the member's node.
     pub peer_urls: Vec<String>,
     /// Its client URLs.
     pub client_urls: Vec<String>,
@@ -33,49 +31,20 @@ pub struct JoinPlan {
     /// What to do about a learner that does not belong to this node.
     pub stale_learner: StaleLearner,
     /// What happens to a learner that the plugins do not approve in time.
-    #[serde(default)]
     pub on_approval_timeout: OnApprovalTimeout,
     /// What to do about our own learner if it has all the data but does not serve clients.
-    #[serde(default)]
     pub silent_learner: SilentLearner,
-    /// What the run is for.
-    #[serde(default)]
-    pub purpose: Purpose,
-    /// The number of voters with which nobody gets a vote any more, or `None` for no limit. Only a
-    /// [promotion](Purpose::Promotion) looks at it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub most_voters: Option<usize>,
-    /// The member whose place the new one takes, or `None` for an additional member.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub replaces: Option<Replaced>,
 }
 
-/// A member that a new one replaces.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Replaced {
-    /// The member, as the operator saw it.
-    pub member: Member,
-    /// Whether it leaves before the new member is added, because it is down, or after that has become a voter.
-    pub first: bool,
-}
-
-/// What a run is for.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Purpose {
-    /// A new voter.
-    #[default]
-    Voter,
-    /// A new learner that keeps up and has no vote, until somebody promotes it.
-    Standby,
-    /// The promotion of a learner that runs already. It is never added, started or stopped.
-    Promotion,
-    /// No member joins: the one in [`JoinPlan::replaces`] is removed, as an operator has chosen. [`Replaced::first`] says
-    /// that it was chosen as down: such a voter stays if it comes back.
-    Removal,
-    /// The same, but only while nobody runs that member.
-    Eviction,
+/// The part of a [`RunPlan`] that comes from the command line, the policy and the defaults.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[allow(missing_docs, reason = "the plan describes each field")]
+pub struct RunLimits {
+    pub gate: Gate,
+    pub timeouts: Timeouts,
+    pub stale_learner: StaleLearner,
+    pub on_approval_timeout: OnApprovalTimeout,
+    pub silent_learner: SilentLearner,
 }
 
 /// The settings of the built-in promotion gate.
@@ -118,7 +87,39 @@ pub struct Timeouts {
     pub undo: Duration,
 }
 
-impl JoinPlan {
+impl RunPlan {
+    /// Creates the plan of a new run, without the member's URLs.
+    pub fn new(name: String, endpoints: Vec<String>, limits: RunLimits) -> Self {
+        let RunLimits { gate, timeouts, stale_learner, on_approval_timeout, silent_learner } = limits;
+        Self {
+            run: uuid::Uuid::now_v7().to_string(),
+            name,
+            peer_urls: Vec::new(),
+            client_urls: Vec::new(),
+            endpoints,
+            gate,
+            timeouts,
+            stale_learner,
+            on_approval_timeout,
+            silent_learner,
+        }
+    }
+
+    /// Creates the plan for the promotion of this learner.
+    pub fn for_promotion(learner: &MemberView, endpoints: Vec<String>, limits: RunLimits) -> Self {
+        let mut plan = Self::new(choose_run_name(&learner.member), endpoints, limits);
+        plan.peer_urls.clone_from(&learner.member.peer_urls);
+        plan.client_urls.clone_from(&learner.member.client_urls);
+        // The URL that answers comes first: others may lead to this machine.
+        plan.client_urls.sort_by_key(|url| Some(url) != learner.endpoint.as_ref());
+        plan
+    }
+
+    /// Creates the plan for the removal of this member.
+    pub fn for_removal(member: &Member, endpoints: Vec<String>, limits: RunLimits) -> Self {
+        Self::new(choose_run_name(member), endpoints, limits)
+    }
+
     /// Returns the joining member, as plugins see it.
     pub fn newcomer(&self, version: Option<String>) -> Newcomer {
         Newcomer {
@@ -126,6 +127,23 @@ impl JoinPlan {
             peer_urls: self.peer_urls.clone(),
             client_urls: self.client_urls.clone(),
             version,
+        }
+    }
+}
+
+/// Returns what a run calls its member: the id if it has no name, or one that cannot be shown as it is.
+fn choose_run_name(member: &Member) -> String {
+    if member.label() == member.name { member.name.clone() } else { member.id.to_string() }
+}
+
+impl Default for RunLimits {
+    fn default() -> Self {
+        Self {
+            gate: Gate::default(),
+            timeouts: Timeouts::default(),
+            stale_learner: StaleLearner::Wait,
+            on_approval_timeout: OnApprovalTimeout::default(),
+            silent_learner: SilentLearner::default(),
         }
     }
 }

@@ -12,7 +12,7 @@ const NEW_VOTER_CODES: [&str; 2] = ["quorum-at-risk", "two-voters"];
 
 /// Whether the node's member already runs in the role that a new run asks for.
 pub(super) async fn is_redundant(run: &Run, view: &View) -> Result<bool, Failure> {
-    if run.checks.is_dry_run || run.workflow.replacement().is_some() || run.journal.state().before.is_some() {
+    if run.checks.is_dry_run || run.workflow.is_replacement() || run.journal.state().before.is_some() {
         return Ok(false);
     }
     let is_ours = |seen: &&MemberView| seen.member.has_peer_urls(&run.plan.peer_urls);
@@ -24,7 +24,7 @@ pub(super) async fn is_redundant(run: &Run, view: &View) -> Result<bool, Failure
         Adoption::Resume(_) => run.workflow.is_join_as(Role::Standby),
         _ => false,
     };
-    Ok(has_role && !matches!(run.services.launcher.running().await, Running::No { .. }))
+    Ok(has_role && !matches!(run.read_running().await, Running::No { .. }))
 }
 
 /// Lets no member's trouble refuse a run that changes nothing. Errors in the run's own settings

@@ -8,11 +8,10 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::state::{AddState, CheckState, HistoryState, MemberState, Reports};
-use super::adoption::{self, Adoption};
 use super::journal::{Journal, JournalError, Record};
-use super::plan::workflow::{Replacement, Workflow};
+use super::plan::workflow::Workflow;
 use super::proof::Candidate;
-use super::{DataDir, Failure, Identity, JoinPlan, Launcher, MemberSpec, Services, SuccessorNode};
+use super::{DataDir, Failure, Identity, Launcher, MemberSpec, RunPlan, Services, SuccessorNode};
 use crate::call_facts::CallFacts;
 use crate::change::Change;
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason, Result as ClusterResult, View};
@@ -21,6 +20,7 @@ use crate::runner;
 use crate::summary::PolicySummary;
 use crate::terms::Outcome;
 
+mod own_node;
 pub(super) mod state;
 
 /// The two ways to interrupt a run: the first undoes it, the second leaves everything as it is, so that the run can be
@@ -45,9 +45,11 @@ const EVENTS_KEPT: usize = 2000;
 
 /// A run in progress.
 pub(super) struct Run {
-    pub(super) plan: JoinPlan,
+    pub(super) plan: RunPlan,
     pub(super) workflow: Workflow,
     pub(super) services: Services,
+    /// What starts the member on this node. `None` if the member is on another machine, or if no member joins.
+    pub(super) launcher: Option<Arc<dyn Launcher>>,
     pub(super) journal: Journal,
     /// The token that ends waits: `Interrupt::undo` while the run goes forward, `Interrupt::leave` during an undo.
     pub(super) cancel: CancellationToken,
@@ -76,26 +78,27 @@ pub(super) struct Run {
 
 impl Run {
     pub(super) fn new(
-        plan: JoinPlan,
+        plan: RunPlan,
         workflow: Workflow,
         services: Services,
+        launcher: Option<Arc<dyn Launcher>>,
         journal: Journal,
         cancel: CancellationToken,
     ) -> Self {
         let state = journal.state();
         // Earlier processes of this run may have sent adds whose answer is not in the journal.
         let unanswered = state.add_intents > usize::from(state.member().is_some());
-        let settles_at = unanswered.then(|| Instant::now() + settle(&*services.launcher));
         let promotion_sent = state.promote_intended;
         let cluster = state.before.as_ref().map(|(before, _)| before.cluster_id);
         let members_before = state.members_at_start();
 
-        Self {
+        let mut run = Self {
             endpoints: plan.endpoints.clone(),
             cluster,
             plan,
             workflow,
             services,
+            launcher,
             journal,
             cancel,
             view: None,
@@ -103,21 +106,25 @@ impl Run {
             is_resumed: false,
             backed_up: None,
             checks: CheckState::default(),
-            add: AddState { settles_at, ..AddState::default() },
+            add: AddState::default(),
             member: MemberState { promotion_sent, ..MemberState::default() },
             history: HistoryState::default(),
             facts: CallFacts::default(),
             reports: Reports { members_before, ..Reports::default() },
             started: Instant::now(),
+        };
+        if unanswered {
+            run.add_unanswered();
         }
+        run
     }
 
     /// Adds a hint that names `runner resume`, `rollback` or `start`. Those commands read this
     /// node's journal, which only a join has.
     pub(super) fn offer_recovery(&self, failure: Failure, hint: &str) -> Failure {
         match self.workflow {
-            Workflow::Join { .. } => failure.hint(hint),
-            Workflow::Promote { .. } | Workflow::Remove { .. } => failure,
+            Workflow::Join(_) => failure.hint(hint),
+            Workflow::Promote(_) | Workflow::Remove(_) => failure,
         }
     }
 
@@ -145,7 +152,7 @@ impl Run {
 
     /// Notes that an add had no answer, so that it may still take effect for some time.
     pub(super) fn add_unanswered(&mut self) {
-        self.add.settles_at = Some(Instant::now() + settle(&*self.services.launcher));
+        self.add.settles_at = Some(Instant::now() + SETTLE + 2 * self.election_timeout());
     }
 
     /// Sends an event to the event sink, and keeps it for the notifiers.
@@ -291,7 +298,7 @@ impl Run {
     /// Describes our learner for the proof, once the gate has opened.
     pub(super) fn candidate(&self, id: MemberId) -> Candidate {
         let client_url = self.plan.client_urls.first().cloned().unwrap_or_default();
-        Candidate::new(id, client_url, self.plan.gate.stability, self.services.launcher.election_timeout())
+        Candidate::new(id, client_url, self.plan.gate.stability, self.election_timeout())
     }
 
     /// Returns the ids of our member, as they are in its write-ahead log. `None` as long as there is no such member.
@@ -299,46 +306,14 @@ impl Run {
         self.journal.state().identity()
     }
 
-    /// Decides what a join may do on this node, by the member list and the data directory.
-    pub(super) async fn adoption(&self, list: &MemberList) -> Result<Adoption, Failure> {
-        let launcher = &self.services.launcher;
-        let mut dir = launcher.data_dir().await.map_err(Failure::launch)?;
-        let started = list.by_peer_urls(&self.plan.peer_urls).is_some_and(Member::started);
-        if matches!(dir, DataDir::Incomplete { .. }) && started && !launcher.knows_log_dir() {
-            dir = DataDir::Unknown;
-        }
-        let path = launcher.data_dir_name();
-        let Some(old) = self.leaves_first(list) else {
-            return Ok(adoption::decide(list, &self.plan.peer_urls, Some(&dir), &path));
-        };
-        let its = Identity { cluster_id: list.cluster_id, member_id: old.id };
-        if dir == (DataDir::Member { cluster_id: its.cluster_id, member_id: its.member_id })
-            || matches!(&dir, DataDir::Incomplete { owner: Some(owner), .. } if *owner == its)
-        {
-            return Ok(Adoption::Blocked(match old.has_peer_urls(&self.plan.peer_urls) {
-                true => adoption::has_its_data(&old, &path),
-                false => adoption::at_other_url(&old, &self.plan.peer_urls, &path),
-            }));
-        }
-        let mut list = list.clone();
-        list.members.retain(|member| member.id != old.id);
-        Ok(adoption::decide(&list, &self.plan.peer_urls, Some(&dir), &path))
-    }
-
     /// Returns the member of this list that leaves before ours is added, or `None` if there is none.
     pub(super) fn leaves_first(&self, list: &MemberList) -> Option<Member> {
-        match self.workflow.replacement()? {
-            Replacement::First(old) => list.get(old.id).cloned(),
-            Replacement::Last(_) => None,
-        }
+        list.get(self.workflow.leaves_first()?.id).cloned()
     }
 
     /// Returns the member that leaves once ours is a verified voter, or `None` if there is none.
     pub(super) fn leaves_last(&self) -> Option<&Member> {
-        match self.workflow.replacement()? {
-            Replacement::Last(old) if !self.journal.state().replace_given_up => Some(old),
-            _ => None,
-        }
+        if self.journal.state().replace_given_up { None } else { self.workflow.leaves_last() }
     }
 
     /// Whether the run is a join whose member has got no data from the cluster yet.
@@ -381,10 +356,6 @@ impl Run {
     pub(super) fn data_dir_before(&self) -> Option<&DataDir> {
         self.journal.state().before.as_ref().map(|(_, dir)| dir)
     }
-}
-
-fn settle(launcher: &dyn Launcher) -> Duration {
-    SETTLE + 2 * launcher.election_timeout()
 }
 
 /// Returns the failure for a journal that cannot be used, with the way on.

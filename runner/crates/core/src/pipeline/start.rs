@@ -1,7 +1,7 @@
 //! Starts a member from its existing data, before any request that needs a quorum: the quorum may depend on this
 //! member's vote. After a power cut of all nodes, nothing else brings the cluster back.
 
-use super::{DataDir, Failure, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Running};
+use super::{DataDir, Failure, Identity, JournalState, Launcher, MemberSpec, RunPlan, Running};
 use crate::cluster::{Cluster, Member, MemberList};
 use crate::diagnosis::Survey;
 use crate::terms::Outcome;
@@ -34,7 +34,7 @@ pub enum FromData {
 pub async fn start_from_data(
     launcher: &dyn Launcher,
     cluster: &dyn Cluster,
-    plan: &JoinPlan,
+    plan: &RunPlan,
     state: &JournalState,
 ) -> Result<FromData, Failure> {
     let found = launcher.data_dir().await.map_err(Failure::launch)?;
@@ -58,7 +58,7 @@ pub async fn start_from_data(
 }
 
 /// Returns the other member that now has our peer URLs, according to the members of our cluster that answer.
-async fn replaced(cluster: &dyn Cluster, plan: &JoinPlan, state: &JournalState, ours: Identity) -> Option<Member> {
+async fn replaced(cluster: &dyn Cluster, plan: &RunPlan, state: &JournalState, ours: Identity) -> Option<Member> {
     let others = state.members.iter().flat_map(|list| &list.members).filter(|m| m.id != ours.member_id);
     let urls = others.flat_map(|m| &m.peer_urls).filter(|url| !plan.peer_urls.contains(url));
     let lists = Survey::of(cluster, Vec::new(), urls.collect()).await.witnesses.into_iter().map(|witness| witness.list);
@@ -73,7 +73,7 @@ async fn replaced(cluster: &dyn Cluster, plan: &JoinPlan, state: &JournalState, 
 
 /// Returns the specification to start the member with. If there is a log already, etcd uses nothing but the URLs to
 /// listen on.
-fn spec(plan: &JoinPlan, state: &JournalState, identity: Identity) -> MemberSpec {
+fn spec(plan: &RunPlan, state: &JournalState, identity: Identity) -> MemberSpec {
     let mut list = state.members.clone().unwrap_or_default();
     list.members.retain(|m| m.id != identity.member_id);
     let own = plan.peer_urls.iter().map(|url| (plan.name.clone(), url.clone()));

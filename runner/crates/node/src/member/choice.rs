@@ -7,7 +7,7 @@ use runner_launch::foreign::DEFAULT_PEER_URL;
 
 use super::node_member::{NodeMember, StartedBy};
 use crate::setup::launcher::ChosenLauncher;
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
 
 #[cfg(test)]
 mod tests;
@@ -143,7 +143,7 @@ impl NodeMember {
             self.runs = recorded.runs;
         }
         if self.is_recorded() {
-            self.config = RunConfig { trust, launcher, is_adopted: true, ..recorded.config };
+            self.config = MemberSetup { trust, launcher, is_adopted: true, ..recorded.config };
             self.plan.endpoints.extend(recorded.plan.endpoints);
         }
     }

@@ -12,7 +12,7 @@ use super::node_member::{NodeMember, StartedBy, list_labels};
 use super::supervisor::Supervisor;
 use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
 use crate::setup::trust::Connection;
 use crate::state::StateDir;
 
@@ -65,7 +65,7 @@ impl Evidence {
         let found = evidence.find_unrecorded(folder, &mut recorded, connection, host.defaults()).await;
         let former: Vec<_> = folder.list_gone_members().into_iter().filter(|(name, _)| is_meant(name)).collect();
         let describe_former = |(name, run)| {
-            let config = RunConfig::of_state(&run).ok();
+            let config = MemberSetup::of_state(&run).ok();
             GoneMember { name, data_dir: config.and_then(|(_, config)| config.launcher.data_dir().map(resolved)) }
         };
         let former: Vec<_> = former.into_iter().map(describe_former).collect();

@@ -7,7 +7,7 @@ use runner_launch::{Installation, PodRestart};
 use super::NodeMember;
 use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
 use crate::state::MemberRun;
 
 /// Returns the launcher with which runner starts the member of these runs, or `None` if something else does.
@@ -15,7 +15,7 @@ pub(crate) fn choose_launcher(runs: &[MemberRun]) -> Option<ChosenLauncher> {
     // A join that found the member running may have named any launcher. Only a manifest shows
     // whether somebody else would start the member again.
     let candidates = runs.iter().filter_map(|run| {
-        let launcher = RunConfig::of_state(&run.state).ok()?.1.launcher;
+        let launcher = MemberSetup::of_state(&run.state).ok()?.1.launcher;
         let has_file = launcher.installation()?.own_path().is_some();
         let is_known = !run.state.was_running || matches!(launcher, ChosenLauncher::StaticPod(_));
         (is_known || has_file).then_some((launcher, (!has_file, run.state.was_running)))
@@ -29,7 +29,7 @@ impl NodeMember {
     pub(crate) async fn disable_bootstraps(&self, restart: PodRestart, host: &dyn Host) {
         let members = std::iter::once(self.state.clone()).chain(self.state.others());
         let runs = members.flat_map(|member| member.member_runs().unwrap_or_default());
-        let stored: Vec<_> = runs.filter_map(|run| RunConfig::of_state(&run.state).ok()).collect();
+        let stored: Vec<_> = runs.filter_map(|run| MemberSetup::of_state(&run.state).ok()).collect();
 
         let mut seen = Vec::new();
         for (plan, config) in stored.iter().map(|(plan, config)| (plan, config)).chain([(&self.plan, &self.config)]) {

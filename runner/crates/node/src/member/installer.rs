@@ -96,7 +96,7 @@ pub fn list_join_flags(launcher: &ChosenLauncher, peer_urls: &[String], client_u
         ChosenLauncher::StaticPod(pod) if pod.image.is_empty() => "static-pod".to_owned(),
         ChosenLauncher::StaticPod(pod) => format!("static-pod --image {}", quote_for_shell(&pod.image)),
         ChosenLauncher::Systemd(_) | ChosenLauncher::ForeignUnit(_) => "systemd".to_owned(),
-        ChosenLauncher::External(_) | ChosenLauncher::Unmanaged(_) => "external".to_owned(),
+        ChosenLauncher::External(_) => "external".to_owned(),
         ChosenLauncher::Process(_) => "process".to_owned(),
     };
     format!(" --launcher {launcher}{}", choose_insecure_flag(peer_urls, client_urls))

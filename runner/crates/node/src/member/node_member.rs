@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::make_entry;
-use runner_core::pipeline::{Failure, Identity, JoinPlan, JournalState};
+use runner_core::pipeline::{Failure, Identity, JournalState, RunPlan};
 use runner_core::runner;
 use runner_core::text::quote_for_shell;
 use runner_database::contents;
@@ -14,7 +14,6 @@ use runner_launch::foreign::Described;
 use runner_launch::recovery::Staging;
 use runner_launch::{Installation, PodRestart, resolved};
 use runner_policy::defaults::Defaults;
-use runner_policy::limits::RunLimits;
 
 use super::MANUAL_STEPS;
 use super::certificates::derive_trust;
@@ -22,8 +21,7 @@ use super::installed::choose_launcher;
 use super::supervisor::{Action, Supervisor};
 use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
-use crate::setup::planned::{self, Planned};
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
 use crate::setup::trust::Connection;
 use crate::state::{MemberState, StateDir};
 
@@ -47,9 +45,9 @@ pub(crate) enum StartedBy {
 #[derive(Clone, Debug)]
 pub struct NodeMember {
     /// Has its name and its URLs.
-    pub plan: JoinPlan,
+    pub plan: RunPlan,
     /// Has the connection, and the launcher, which says where its files are.
-    pub config: RunConfig,
+    pub config: MemberSetup,
     pub(crate) started_by: StartedBy,
     /// `None` if neither its data nor a journal names it.
     pub(crate) identity: Option<Identity>,
@@ -65,8 +63,8 @@ pub struct NodeMember {
 
 impl NodeMember {
     pub(super) fn new(
-        plan: JoinPlan,
-        config: RunConfig,
+        plan: RunPlan,
+        config: MemberSetup,
         started_by: StartedBy,
         identity: Option<Identity>,
         state: MemberState,
@@ -79,7 +77,7 @@ impl NodeMember {
     pub(super) fn from_journal(state: MemberState) -> Result<Option<Self>, Failure> {
         let runs = state.member_runs()?;
         let Some(newest) = runs.first() else { return Ok(None) };
-        let (plan, mut config) = RunConfig::of_state(&newest.state)?;
+        let (plan, mut config) = MemberSetup::of_state(&newest.state)?;
         let launcher = choose_launcher(&runs);
         let started_by = match &launcher {
             None => StartedBy::Operator,
@@ -103,8 +101,8 @@ impl NodeMember {
     ///
     /// First makes sure that no unit or manifest of runner's on this node can bootstrap a cluster.
     pub(crate) async fn open(
-        plan: JoinPlan,
-        config: RunConfig,
+        plan: RunPlan,
+        config: MemberSetup,
         state: MemberState,
         run: JournalState,
         host: &dyn Host,
@@ -145,7 +143,7 @@ impl NodeMember {
         }
 
         let trust = derive_trust(&spec, launcher.tls(), described.client_files, connection);
-        let config = RunConfig { is_adopted: true, ..RunConfig::of(trust, launcher) };
+        let config = MemberSetup { is_adopted: true, ..MemberSetup::of(trust, launcher) };
         let first_members = spec.initial_cluster.into_iter().map(|(name, url)| make_entry(&name, &[url], &[]));
         let (state, plan) = (folder.member(&spec.name), make_plan(spec.name, spec.peer_urls, spec.client_urls, defaults));
         Self { first_members: first_members.collect(), ..Self::new(plan, config, started_by, identity, state) }
@@ -210,13 +208,9 @@ impl NodeMember {
     }
 
     /// Returns its plan for a new run.
-    pub(crate) fn plan_run(&self, defaults: &Defaults) -> JoinPlan {
-        let JoinPlan { name, peer_urls, client_urls, .. } = self.plan.clone();
+    pub(crate) fn plan_run(&self, defaults: &Defaults) -> RunPlan {
+        let RunPlan { name, peer_urls, client_urls, .. } = self.plan.clone();
         make_plan(name, peer_urls, client_urls, defaults)
-    }
-
-    pub(crate) fn serialize_config(&self) -> Result<serde_json::Value, Failure> {
-        serde_json::to_value(&self.config).map_err(|error| Failure::bad_input(error.to_string()))
     }
 
     /// Returns the members that its journal has seen last, or else those in its database.
@@ -308,7 +302,7 @@ pub(crate) fn read_members_in(data_dir: &Path) -> Vec<Member> {
     open_database(data_dir).and_then(|file| contents::read_members(&file).ok()).unwrap_or_default()
 }
 
-pub(super) fn make_plan(name: String, peer_urls: Vec<String>, client_urls: Vec<String>, defaults: &Defaults) -> JoinPlan {
+pub(super) fn make_plan(name: String, peer_urls: Vec<String>, client_urls: Vec<String>, defaults: &Defaults) -> RunPlan {
     let endpoints = client_urls.clone();
-    planned::plan(Planned { name, peer_urls, client_urls, sans: Default::default() }, endpoints, RunLimits::of(defaults))
+    RunPlan { peer_urls, client_urls, ..RunPlan::new(name, endpoints, defaults.to_run_limits()) }
 }

@@ -216,7 +216,7 @@ impl NodeMember {
 fn collect_former_urls(states: &[JournalState], left_behind: &[Member]) -> (Vec<String>, Vec<String>) {
     let lists = states.iter().flat_map(|state| state.members.iter().chain(state.before.as_ref().map(|(list, _)| list)));
     let members: Vec<&Member> = lists.flat_map(MemberList::voters).chain(left_behind).collect();
-    let endpoints = states.iter().flat_map(|state| &state.begun).flat_map(|(plan, _)| &plan.endpoints);
+    let endpoints = states.iter().flat_map(|state| &state.begun).flat_map(|begun| &begun.plan.endpoints);
     let client_urls = members.iter().flat_map(|member| &member.client_urls).chain(endpoints);
     (client_urls.cloned().collect(), members.iter().flat_map(|member| &member.peer_urls).cloned().collect())
 }

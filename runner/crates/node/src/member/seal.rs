@@ -10,7 +10,7 @@ use runner_policy::defaults::Defaults;
 
 use super::NodeMember;
 use crate::setup::launcher::ChosenLauncher;
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
 use crate::state::StateDir;
 
 /// The running etcd may be the second starter's, and a pod's id depends on its file's name.
@@ -19,7 +19,7 @@ pub(super) const RESTART_WARNING: &str = "that step can stop this node's etcd fo
 /// Returns a sentence for each sealed data directory that this node knows.
 pub fn describe_seals(folder: &StateDir, defaults: &Defaults) -> Vec<String> {
     let read_data_dir = |name: &String| {
-        let (_, config) = RunConfig::of_state(&folder.member(name).read_last_left()?).ok()?;
+        let (_, config) = MemberSetup::of_state(&folder.member(name).read_last_left()?).ok()?;
         Some(config.launcher.member()?.data_dir.clone())
     };
     let mut folders: Vec<PathBuf> = folder.former_members().iter().filter_map(read_data_dir).collect();

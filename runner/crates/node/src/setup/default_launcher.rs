@@ -8,7 +8,7 @@ use runner_launch::{MEMBER, MemberConfig, ProcessConfig, SystemdConfig, check_sy
 use runner_policy::defaults::Defaults;
 
 use super::launcher::ChosenLauncher;
-use super::run_config::RunConfig;
+use super::member_setup::MemberSetup;
 use crate::member::installer::is_kubeadm_node;
 use crate::state::MemberState;
 
@@ -62,7 +62,7 @@ fn read_recorded(state: &MemberState) -> Result<Option<ChosenLauncher>, Failure>
     if seen.state.member().is_none() || seen.state.undo_intended {
         return Ok(None);
     }
-    Ok(Some(RunConfig::of_state(&seen.state)?.1.launcher))
+    Ok(Some(MemberSetup::of_state(&seen.state)?.1.launcher))
 }
 
 /// Whether something else than runner's unit has started an etcd on this data. A unit would start a second one.

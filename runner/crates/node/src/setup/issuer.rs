@@ -10,9 +10,9 @@ use runner_etcd::EtcdCluster;
 use runner_tls::pki::{Pki, PkiError};
 use tempfile::TempDir;
 
+use super::member_setup::Certificates;
 use super::planned::Planned;
 use super::route::list_sources;
-use super::run_config::Certificates;
 use super::stale_certificates;
 use super::trust::{TEMPORARY_FOLDER_PREFIX, Trust, pki_failure};
 use crate::host::Host;

@@ -10,15 +10,14 @@ use runner_launch::foreign::{ForeignUnit, ForeignUnitConfig};
 use runner_launch::recovery::follow_own_manifest;
 use runner_launch::{
     ClusterQuota, ClusterSettings, ExternalConfig, ExternalLauncher, Installation, MemberConfig, MemberTls, ProcessConfig,
-    ProcessLauncher, StaticPodConfig, StaticPodLauncher, SystemdConfig, SystemdLauncher, UnmanagedLauncher, blocking,
-    read_drop_ins,
+    ProcessLauncher, StaticPodConfig, StaticPodLauncher, SystemdConfig, SystemdLauncher, blocking, read_drop_ins,
 };
 use runner_policy::defaults::Defaults;
 use runner_tls::ClientTls;
 use serde::{Deserialize, Serialize};
 
 /// Returns the file in which launchers remember the version of their etcd program.
-pub(super) fn locate_version_file(plugin_cache: &Path) -> Option<PathBuf> {
+pub(crate) fn locate_version_file(plugin_cache: &Path) -> Option<PathBuf> {
     Some(plugin_cache.parent()?.join("etcd-version.json"))
 }
 
@@ -36,8 +35,6 @@ pub enum ChosenLauncher {
     ForeignUnit(ForeignUnitConfig),
     /// The operator or another program; runner prints the flags.
     External(ExternalConfig),
-    /// Nobody: it runs already.
-    Unmanaged(UnmanagedLauncher),
 }
 
 impl ChosenLauncher {
@@ -48,7 +45,7 @@ impl ChosenLauncher {
             Self::StaticPod(config) => Some(&config.member),
             Self::Systemd(config) => Some(&config.member),
             Self::ForeignUnit(config) => Some(&config.member),
-            Self::External(_) | Self::Unmanaged(_) => None,
+            Self::External(_) => None,
         }
     }
 
@@ -104,7 +101,7 @@ impl ChosenLauncher {
             Self::Process(config) => Some(&mut config.member),
             Self::StaticPod(config) => Some(&mut config.member),
             Self::Systemd(config) => Some(&mut config.member),
-            Self::ForeignUnit(_) | Self::External(_) | Self::Unmanaged(_) => None,
+            Self::ForeignUnit(_) | Self::External(_) => None,
         }
     }
 
@@ -130,7 +127,7 @@ impl ChosenLauncher {
             Self::Process(config) => quota.apply(&mut config.member, &[]),
             Self::StaticPod(config) => quota.apply(&mut config.member, &config.patches),
             Self::Systemd(config) => quota.apply_to_unit(&mut config.member),
-            Self::ForeignUnit(_) | Self::External(_) | Self::Unmanaged(_) => quota.advise(),
+            Self::ForeignUnit(_) | Self::External(_) => quota.advise(),
         }
     }
 
@@ -184,7 +181,6 @@ impl ChosenLauncher {
             Self::Systemd(config) => Arc::new(SystemdLauncher::new(config.clone()).remembering(version_file)),
             Self::ForeignUnit(config) => Arc::new(ForeignUnit::new(config.clone())),
             Self::External(config) => Arc::new(ExternalLauncher::new(config.clone(), Box::new(announce))),
-            Self::Unmanaged(launcher) => Arc::new(launcher.clone()),
         }
     }
 }
@@ -197,7 +193,7 @@ impl ChosenLauncher {
             Self::StaticPod(config) => Installation::StaticPod(StaticPodLauncher::new(config).into()),
             Self::Systemd(config) => Installation::Systemd(SystemdLauncher::new(config).into()),
             Self::ForeignUnit(config) => Installation::ForeignUnit(ForeignUnit::new(config).into()),
-            Self::External(_) | Self::Unmanaged(_) => return None,
+            Self::External(_) => return None,
         })
     }
 

@@ -2,9 +2,8 @@
 
 use std::net::IpAddr;
 
-use runner_core::pipeline::{JoinPlan, Purpose};
+use runner_core::pipeline::{RunLimits, RunPlan};
 use runner_core::url::host;
-use runner_policy::limits::RunLimits;
 use runner_tls::pki::{NodeNames, Pki};
 
 /// A member's checked name and URLs.
@@ -18,9 +17,9 @@ pub struct Planned {
 }
 
 impl Planned {
-    /// Creates a plan without a member, for a check of the cluster alone.
-    pub fn nobody(name: String) -> Self {
-        Self { name, peer_urls: Vec::new(), client_urls: Vec::new(), sans: (Vec::new(), Vec::new()) }
+    /// Returns the plan of a new run for this member.
+    pub fn into_plan(self, endpoints: Vec<String>, limits: RunLimits) -> RunPlan {
+        RunPlan { peer_urls: self.peer_urls, client_urls: self.client_urls, ..RunPlan::new(self.name, endpoints, limits) }
     }
 
     /// Returns the names and addresses that this node's certificates must contain.
@@ -45,24 +44,5 @@ impl Planned {
             }
         }
         names
-    }
-}
-
-pub fn plan(planned: Planned, endpoints: Vec<String>, limits: RunLimits) -> JoinPlan {
-    let RunLimits { gate, timeouts, stale_learner, on_approval_timeout, silent_learner } = limits;
-    JoinPlan {
-        run: uuid::Uuid::now_v7().to_string(),
-        name: planned.name,
-        peer_urls: planned.peer_urls,
-        client_urls: planned.client_urls,
-        endpoints,
-        gate,
-        timeouts,
-        stale_learner,
-        silent_learner,
-        on_approval_timeout,
-        purpose: Purpose::Voter,
-        most_voters: None,
-        replaces: None,
     }
 }

@@ -85,7 +85,7 @@ impl MemberState {
 
     /// Returns the endpoints that the newest run was given, even if it was refused.
     pub(crate) fn last_endpoints(&self) -> Result<Vec<String>, Failure> {
-        Ok(self.peek()?.and_then(|seen| seen.state.begun).map(|(plan, _)| plan.endpoints).unwrap_or_default())
+        Ok(self.peek()?.and_then(|seen| seen.state.begun).map(|begun| begun.plan.endpoints).unwrap_or_default())
     }
 
     /// Returns the id of the newest member of this name.
@@ -164,7 +164,7 @@ impl MemberState {
         for name in self.archived_names() {
             rename(&name, &name)?;
         }
-        let run = self.peek()?.and_then(|seen| seen.state.begun).map(|(plan, _)| plan.run);
+        let run = self.peek()?.and_then(|seen| seen.state.begun).map(|begun| begun.plan.run);
         rename("journal", &format!("{ARCHIVED_PREFIX}{}", run.as_deref().unwrap_or("empty")))
     }
 

@@ -5,7 +5,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use runner_core::pipeline::journal_failure;
-use runner_core::pipeline::{Failure, Journal, JournalError, Peeked};
+use runner_core::pipeline::{Beginning, Failure, Journal, JournalError, Peeked};
 use runner_core::runner;
 use runner_recovery::Recovery;
 
@@ -188,7 +188,7 @@ impl MemberState {
     /// Fails if an unfinished run has added this node's member at other peer URLs. New certificates would cut that member off.
     pub fn check_same_address(&self, peer_urls: &[String]) -> Result<(), Failure> {
         let unfinished = self.peek()?.map(|seen| seen.state).filter(|state| state.unfinished() && state.member().is_some());
-        let Some((plan, _)) = unfinished.and_then(|state| state.begun).filter(|(plan, _)| plan.peer_urls != peer_urls)
+        let Some(plan) = unfinished.and_then(|state| Some(state.begun?.plan)).filter(|plan| plan.peer_urls != peer_urls)
         else {
             return Ok(());
         };
@@ -227,7 +227,7 @@ impl MemberState {
     pub(crate) fn journal_for_founding(&self, run: &str) -> Result<Option<Journal>, Failure> {
         let path = self.journal_path();
         let journal = open(&path)?;
-        if journal.state().begun.as_ref().is_none_or(|(plan, _)| plan.run != run) {
+        if journal.state().begun.as_ref().is_none_or(|begun| begun.plan.run != run) {
             return self.archive_finished(journal).map(Some);
         }
         if !journal.state().unfinished() {
@@ -246,7 +246,7 @@ impl MemberState {
     fn archive_finished(&self, journal: Journal) -> Result<Journal, Failure> {
         let path = self.journal_path();
         let state = journal.state();
-        let Some((plan, _)) = &state.begun else { return Ok(journal) };
+        let Some(Beginning { plan, .. }) = &state.begun else { return Ok(journal) };
         if state.unfinished() {
             return Err(Failure::bad_input(format!("an earlier join of {} is unfinished ({})", plan.name, path.display()))
                 .hint(format!("continue it with {}, or undo it with {}", runner!("resume"), runner!("rollback"))));
@@ -264,7 +264,9 @@ impl MemberState {
             return Ok(journal);
         }
         Err(Failure::bad_input(match (&journal.state().begun, journal.state().finished) {
-            (Some((plan, _)), Some(outcome)) => format!("the run of {} has already ended: {outcome}", plan.name),
+            (Some(Beginning { plan, .. }), Some(outcome)) => {
+                format!("the run of {} has already ended: {outcome}", plan.name)
+            }
             _ => format!("{} holds no run", self.journal_path().display()),
         }))
     }

@@ -7,7 +7,7 @@ use runner_recovery::Recovery;
 use serde::Serialize;
 
 use super::StateDir;
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
 
 /// An unfinished run of this node.
 #[derive(Serialize)]
@@ -51,12 +51,12 @@ impl Run {
 }
 
 fn find_replaced_member(state: &JournalState) -> Option<ReplacedMember> {
-    let (plan, config) = RunConfig::of_state(state).ok()?;
+    let (_, config) = MemberSetup::of_state(state).ok()?;
     if !state.promoted || state.undo_intended || config.node_proof.is_none() {
         return None;
     }
-    let old = plan.replaces?.member;
-    Some(ReplacedMember { id: old.id, name: old.name, successor: state.member()? })
+    let old = &state.begun.as_ref()?.join.replaces.as_ref()?.member;
+    Some(ReplacedMember { id: old.id, name: old.name.clone(), successor: state.member()? })
 }
 
 /// Returns this node's unfinished recoveries and the joins that no process is working on, and the errors of journals that cannot be read.
@@ -67,9 +67,9 @@ pub fn find_unfinished(folder: &StateDir) -> (Vec<Run>, Vec<Failure>) {
         match folder.member(&name).peek() {
             Ok(Some(seen)) if !seen.busy && seen.state.unfinished() => {
                 let replaces = find_replaced_member(&seen.state);
-                found.extend(seen.state.begun.map(|(plan, _)| Run {
+                found.extend(seen.state.begun.map(|begun| Run {
                     member: name,
-                    run: plan.run,
+                    run: begun.plan.run,
                     is_recovery: false,
                     replaces,
                 }));

@@ -113,13 +113,13 @@ impl OwedProof {
 
     /// Writes this proof's terms to the journal if it has others, so that `runner resume` keeps a later waiver or pause.
     pub(crate) fn record_terms(&self, journal: &mut Journal) -> Result<(), Failure> {
-        let Some((plan, mut setup)) = journal.state().begun.clone() else { return Ok(()) };
+        let Some(mut beginning) = journal.state().begun.clone() else { return Ok(()) };
         let terms = serde_json::to_value(&self.terms).unwrap_or_default();
-        match setup.pointer_mut("/nodeProof/terms") {
+        match beginning.setup.pointer_mut("/nodeProof/terms") {
             Some(recorded) if *recorded != terms => *recorded = terms,
             _ => return Ok(()),
         }
-        journal.write(Record::Begun { plan: Box::new(plan), setup }).map_err(|error| Failure::bad_input(error.to_string()))
+        journal.write(Record::Begun(Box::new(beginning))).map_err(|error| Failure::bad_input(error.to_string()))
     }
 
     /// Returns the proof for the run with this id.

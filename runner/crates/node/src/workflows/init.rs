@@ -10,8 +10,8 @@ use runner_core::cluster::{Cluster as _, MemberId, MemberList, Version};
 use runner_core::human;
 use runner_core::pipeline::adoption::incomplete;
 use runner_core::pipeline::{
-    DataDir, Discard, Failure, Guarded, Identity, JoinPlan, JournalState, Launcher, MemberSpec, Outcome, Running, Severity,
-    Started,
+    DataDir, Discard, Failure, Guarded, Identity, JournalState, Launcher, MemberSpec, Outcome, RunLimits, RunPlan, Running,
+    Severity, Started,
 };
 use runner_core::run_log::RunLog;
 use runner_core::runner;
@@ -19,7 +19,6 @@ use runner_core::serving::{AtRefusal, wait_until_serving};
 use runner_core::terms::{RunKind, Step};
 use runner_core::text::{get_authority, quote_for_shell};
 use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
-use runner_policy::limits::RunLimits;
 use runner_policy::paths::absolute;
 use runner_tls::pki::Pki;
 
@@ -31,8 +30,8 @@ use crate::member::installed::warn_uncorrected;
 use crate::member::lost_starter::Caller;
 use crate::member::node_member::{StartedBy, list_labels};
 use crate::setup::launcher::ChosenLauncher;
-use crate::setup::planned::{self, Planned};
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
+use crate::setup::planned::Planned;
 use crate::setup::trust::{Trust, pki_failure};
 use crate::state::{MemberState, StateDir};
 
@@ -73,7 +72,7 @@ pub fn refuse_unfinished(state: &MemberState, planned: &Planned) -> Result<(), F
 /// Founds the cluster, or starts its member again. Returns whether the member was started.
 pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failure> {
     let Founding { planned, state, chosen, pki, cacert, trust, limits, start_timeout, current_data, is_dry_run } = founding;
-    let plan = planned::plan(planned.clone(), planned.client_urls.clone(), limits);
+    let plan = planned.clone().into_plan(planned.client_urls.clone(), limits);
     // etcd derives the ids from the token and the peer URLs. With the ids of an earlier cluster on this node, that
     // cluster's members would mix their log with the new one.
     let chosen = chosen.with_default_cluster_token(&plan.run);
@@ -93,8 +92,8 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     // Opening a member may correct its unit or manifest.
     if (has_data || known.is_some()) && !is_dry_run {
         let run = known.clone().or(state.peek()?.map(|seen| seen.state)).unwrap_or_default();
-        let left_behind = RunConfig::of_state(&run).map(|(_, config)| config.left_behind).unwrap_or_default();
-        let config = RunConfig { left_behind, ..RunConfig::of(trust(), chosen.clone()) };
+        let left_behind = MemberSetup::of_state(&run).map(|(_, config)| config.left_behind).unwrap_or_default();
+        let config = MemberSetup { left_behind, ..MemberSetup::of(trust(), chosen.clone()) };
         earlier = Some(NodeMember::open(plan.clone(), config, state.clone(), run, host).await);
     }
     let data_dir = launcher.data_dir_path();
@@ -203,7 +202,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             _ => launcher.start(&spec).await.map_err(Failure::launch)?,
         };
         let client = planned.client_urls.first().cloned().unwrap_or_default();
-        let run_config = RunConfig::of(trust(), chosen.clone());
+        let setup = MemberSetup::of(trust(), chosen.clone());
         if let Err(failure) =
             wait_until_serving(launcher, &cluster, &client, start_timeout, &interrupt, AtRefusal::Wait).await
         {
@@ -217,7 +216,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         let list = cluster.member_list(&client).await;
         let known = match list {
             Ok(list) => match launcher.data_dir().await {
-                Ok(dir) => remember(plan, run_config, &state, list, dir),
+                Ok(dir) => remember(plan, setup, &state, list, dir),
                 Err(error) => Err(Failure::launch(error)),
             },
             Err(error) => Err(Failure::cluster("cannot read the member list", &error)),
@@ -349,8 +348,8 @@ fn refuse_second_founding(
 
 /// Writes the journal of a finished run, so that `runner start` knows the member.
 fn remember(
-    plan: JoinPlan,
-    run_config: RunConfig,
+    plan: RunPlan,
+    setup: MemberSetup,
     state: &MemberState,
     before: MemberList,
     data_dir: DataDir,
@@ -358,16 +357,16 @@ fn remember(
     let Some(founder) = data_dir.identify() else {
         return Err(Failure::bad_input("its data directory has no member"));
     };
-    let (plan, run_config) = match state.member_runs()?.first().filter(|run| run.state.member() == Some(founder.member_id)) {
-        None => (plan, run_config),
+    let (plan, setup) = match state.member_runs()?.first().filter(|run| run.state.member() == Some(founder.member_id)) {
+        None => (plan, setup),
         // Only the connection is updated: etcd's users are created after the first `init`.
-        Some(run) => match RunConfig::of_state(&run.state)? {
-            (_, stored) if run.state.start_intended || stored.trust == run_config.trust => return Ok(()),
-            (first, stored) => (JoinPlan { run: plan.run, ..first }, RunConfig { trust: run_config.trust, ..stored }),
+        Some(run) => match MemberSetup::of_state(&run.state)? {
+            (_, stored) if run.state.start_intended || stored.trust == setup.trust => return Ok(()),
+            (first, stored) => (RunPlan { run: plan.run, ..first }, MemberSetup { trust: setup.trust, ..stored }),
         },
     };
-    let run_config = serde_json::to_value(run_config).map_err(|e| Failure::bad_input(e.to_string()))?;
-    state.replace_journal(state.fresh_journal()?, |journal| record_founding(journal, plan, run_config, before, founder))
+    let stored = setup.encode()?;
+    state.replace_journal(state.fresh_journal()?, |journal| record_founding(journal, plan, stored, before, founder))
 }
 
 /// Completes the failure of a member that had data or ran before. Such a member is never stopped: the others may need

@@ -2,37 +2,70 @@
 
 use runner_core::cluster::View;
 use runner_core::diagnosis::OldMembers;
-use runner_core::pipeline::{Failure, JoinPlan, Journal, JournalState, Operation, Outcome};
+use runner_core::pipeline::{Failure, Journal, JournalState, Operation, Outcome, RunPlan, Trial};
+use runner_core::workflow::{Join, Workflow};
 
-use crate::host::{Host, OpenRun};
+use crate::host::Host;
 use crate::member::NodeMember;
 use crate::member::lost_starter::{Caller, warn_if_still_lost};
 use crate::member::restart::needs_start;
-use crate::setup::run_config::RunConfig;
+use crate::run::{RunOrder, execute_join};
+use crate::setup::member_setup::MemberSetup;
+use crate::setup::run_settings::RunSettings;
+use crate::setup::trust::Trust;
 use crate::state::MemberState;
 
 /// A join with checked arguments and files, ready to run.
 pub struct Prepared {
-    pub plan: JoinPlan,
-    pub run_config: RunConfig,
+    pub plan: RunPlan,
+    pub join: Join,
+    pub setup: MemberSetup,
     pub state: MemberState,
     /// The flags of etcd that the operator has passed to this command.
     pub passed_flags: Vec<String>,
 }
 
+/// A node that starts no member on this machine: a worker, or another machine. Its join can only be checked.
+pub struct OtherNode {
+    pub plan: RunPlan,
+    pub trust: Trust,
+    pub settings: RunSettings,
+    pub state: MemberState,
+}
+
+impl OtherNode {
+    pub fn to_order(&self) -> RunOrder<'_> {
+        RunOrder { plan: &self.plan, trust: &self.trust, settings: &self.settings, state: &self.state, member: None }
+    }
+}
+
 impl Prepared {
+    pub fn to_order(&self) -> RunOrder<'_> {
+        RunOrder::of_member(&self.plan, &self.setup, &self.state)
+    }
+
+    /// Checks whether this node would be accepted now, and shows the result.
+    pub async fn check(&self, host: &dyn Host) -> Result<Outcome, Failure> {
+        self.to_order().check(Trial::ControlPlane(self.join.clone()), host).await
+    }
+
+    /// Does the same in the words of `--dry-run`.
+    pub async fn dry_run(&self, host: &dyn Host) -> Result<Outcome, Failure> {
+        self.to_order().check(Trial::DryRun(Workflow::Join(self.join.clone())), host).await
+    }
+
     /// Begins a new run, and returns how it ended.
-    pub async fn join(&self, host: &dyn Host) -> Result<Outcome, Failure> {
-        let Self { plan, run_config, state, passed_flags } = self;
-        let member = NodeMember::open(plan.clone(), run_config.clone(), state.clone(), JournalState::default(), host).await;
+    pub async fn execute(&self, host: &dyn Host) -> Result<Outcome, Failure> {
+        let Self { plan, join, setup, state, passed_flags } = self;
+        let member = NodeMember::open(plan.clone(), setup.clone(), state.clone(), JournalState::default(), host).await;
         let is_repeated = check_takeover(&member, host).await?;
-        let outcome = execute(Operation::Join, &member, run_config.fresh_journal(state)?, host).await?;
+        let outcome = execute(Operation::Join, &member, join.clone(), setup.fresh_journal(state)?, host).await?;
         if is_repeated {
             warn_if_still_lost(member.installation().as_ref(), host);
         }
         // A stopped member was started from its unit or manifest, which the operator may have edited.
         if is_repeated && matches!(outcome, Outcome::Joined | Outcome::StandingBy) {
-            run_config.launcher.check_applied(passed_flags)?;
+            setup.launcher.check_applied(passed_flags)?;
         }
         Ok(outcome)
     }
@@ -60,37 +93,44 @@ async fn check_takeover(member: &NodeMember, host: &dyn Host) -> Result<bool, Fa
 /// Resumes or undoes the journal's run, and shows how it ended.
 pub(crate) async fn execute_run(
     operation: Operation,
-    plan: JoinPlan,
-    run_config: &RunConfig,
+    plan: RunPlan,
+    setup: &MemberSetup,
     journal: Journal,
     state: &MemberState,
     host: &dyn Host,
 ) -> Result<Outcome, Failure> {
     let run = journal.state();
     if run.copy_intended.is_some() {
-        run_config.discard_copy(run).map_err(|error| {
+        setup.discard_copy(run).map_err(|error| {
             Failure::new(Outcome::Stuck, format!("cannot remove the run's copy of the database: {error}")).hint(format!(
                 "remove `{}` in the member's data directory, and repeat this command",
                 runner_launch::UNFINISHED
             ))
         })?;
     }
-    let member = NodeMember::open(plan, run_config.clone(), state.clone(), run.clone(), host).await;
+    let member = NodeMember::open(plan, setup.clone(), state.clone(), run.clone(), host).await;
     // A resumed join begins by starting its member.
     if operation == Operation::Resume && run.start_intended && !run.undo_intended {
-        let checked = member.check_start(&*run_config.launcher.build(None, host.announcer()), Caller::Resume, &[]).await;
+        let checked = member.check_start(&*setup.launcher.build(None, host.announcer()), Caller::Resume, &[]).await;
         for warning in checked.map_err(|refusal| refusal.with_outcome(Outcome::Stuck))? {
             host.warn(&warning);
         }
     }
-    execute(operation, &member, journal, host).await
+    let join = run.require_beginning()?.join.clone();
+    execute(operation, &member, join, journal, host).await
 }
 
-async fn execute(operation: Operation, member: &NodeMember, journal: Journal, host: &dyn Host) -> Result<Outcome, Failure> {
-    let (plan, run_config, state) = (member.plan.clone(), &member.config, &member.state);
+async fn execute(
+    operation: Operation,
+    member: &NodeMember,
+    join: Join,
+    journal: Journal,
+    host: &dyn Host,
+) -> Result<Outcome, Failure> {
+    let NodeMember { plan, config: setup, state, .. } = member;
     let endpoints = [plan.client_urls.clone(), plan.endpoints.clone()].concat();
-    let outcome = host.execute(OpenRun { operation, plan, run_config, journal, state }).await?;
-    if let (Outcome::Joined | Outcome::StandingBy, Ok(cluster)) = (outcome, run_config.cluster_without_quorum())
+    let outcome = execute_join(operation, plan, join, setup, state, journal, host).await?;
+    if let (Outcome::Joined | Outcome::StandingBy, Ok(cluster)) = (outcome, setup.cluster_without_quorum())
         && let Ok(old) = OldMembers::read_first(&*cluster, &endpoints).await
     {
         old.take_off_succeeded(&*cluster).await;

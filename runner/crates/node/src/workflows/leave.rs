@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::{Cluster, Member, MemberId, MemberList};
 use runner_core::diagnosis::{OldMembers, Survey};
-use runner_core::pipeline::{Failure, Identity, JoinPlan, Membership, Outcome, Record};
+use runner_core::pipeline::{Failure, Identity, Membership, Outcome, Record, RunPlan};
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_core::workflow::check_membership;
@@ -136,7 +136,7 @@ impl Leaving {
             _ => None,
         };
         let parting = if recovered.is_some() { Parting::AfterRecovery } else { parting };
-        if self.member.config.policy.has_rules() && !cluster.has_policy() && parting == Parting::Removal {
+        if self.member.config.run.policy.has_rules() && !cluster.has_policy() && parting == Parting::Removal {
             host.warn(
                 "this member joined under a policy; its checks, its backup and its notifiers apply here only with --policy",
             );
@@ -159,7 +159,7 @@ impl Leaving {
         let NodeMember { plan, state, .. } = &self.member;
         if removed == Ok(Outcome::Removed) && !self.is_journal_current() {
             drop(self.held);
-            record_member(state, plan, &self.member.serialize_config()?, self.identity, self.members.clone())?;
+            record_member(state, plan, &self.member.config.encode()?, self.identity, self.members.clone())?;
             self.held = state.member_journal()?;
         }
         let left = match removed {
@@ -187,7 +187,7 @@ impl Leaving {
     /// Tells the recovered cluster that this node has no old member any more.
     async fn take_off_list(&self, trust: &Trust, endpoint: &str, parting: Parting<'_>, host: &dyn Host) {
         let (Ok(client), id) = (trust.cluster(), self.identity.member_id) else { return };
-        let JoinPlan { name, peer_urls, client_urls, .. } = self.member.plan.clone();
+        let RunPlan { name, peer_urls, client_urls, .. } = self.member.plan.clone();
         let reason = match OldMembers::read(&*client, endpoint).await {
             Ok(old) => match old.take_off(&*client, &Member { id, name, peer_urls, client_urls, learner: false }).await {
                 Ok(()) => return,

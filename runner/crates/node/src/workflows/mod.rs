@@ -6,6 +6,7 @@ pub mod init;
 pub mod join;
 pub mod kubeadm_join;
 pub mod leave;
+pub mod managed_cluster;
 pub mod overview;
 pub mod policy_edit;
 pub mod recover;

@@ -10,12 +10,12 @@ use runner_launch::StaticPodLauncher;
 use super::join::execute_run;
 use crate::host::Host;
 use crate::setup::launcher::ChosenLauncher;
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
 use crate::setup::trust::Trust;
 use crate::state::MemberState;
 
 /// The files that a run with these settings has made.
-pub(crate) struct RunFiles<'a>(pub(super) &'a RunConfig);
+pub(crate) struct RunFiles<'a>(pub(super) &'a MemberSetup);
 
 #[async_trait]
 impl NodeFiles for RunFiles<'_> {
@@ -58,14 +58,14 @@ pub(crate) async fn undo(state: &MemberState, trust: Trust, host: &dyn Host) -> 
     if !journal.state().unfinished() {
         return Ok(());
     }
-    let (plan, mut run_config) = RunConfig::of_unfinished(&journal, state, |text| host.warn(text))?;
-    if !was_reset(journal.state(), &RunFiles(&run_config))? {
+    let (plan, mut setup) = MemberSetup::of_unfinished(&journal, state, |text| host.warn(text))?;
+    if !was_reset(journal.state(), &RunFiles(&setup))? {
         return Ok(());
     }
     host.say("this node was reset during an earlier join of its member: first undoing what that join left in the cluster");
-    run_config.trust = trust;
-    run_config.policy.drop_absent_plugins(&host.defaults().distribution, |text| host.warn(text));
-    match execute_run(Operation::Rollback, plan, &run_config, journal, state, host).await? {
+    setup.trust = trust;
+    setup.run.policy.drop_absent_plugins(&host.defaults().distribution, |text| host.warn(text));
+    match execute_run(Operation::Rollback, plan, &setup, journal, state, host).await? {
         Outcome::RolledBackOnRequest | Outcome::Overtaken => Ok(()),
         other => Err(Failure::new(other, "the earlier join could not be undone; the messages above say why")),
     }

@@ -11,7 +11,7 @@ use runner_policy::resumption::GivenPolicy;
 use super::join::execute_run;
 use super::reset::{RunFiles, print_notice};
 use crate::host::Host;
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
 use crate::state::{MemberState, StateDir};
 use crate::urls::endpoint;
 
@@ -31,7 +31,7 @@ pub fn abandon(args: &WhichRun, host: &dyn Host) -> Result<(), Failure> {
     let (name, state) = chosen(args)?;
     let mut journal = state.unfinished_journal()?;
     let discard_copy = |state: &JournalState| {
-        let config = RunConfig::of_state(state).map_err(|failure| failure.problem);
+        let config = MemberSetup::of_state(state).map_err(|failure| failure.problem);
         config.and_then(|(_, config)| RunFiles(&config).discard_copy(state)).map_err(|problem| {
             Problem::new(problem.message).hint(format!("remove `{UNFINISHED}` in the member's data directory"))
         })
@@ -58,30 +58,30 @@ pub async fn run(args: &WhichRun, policy: Option<GivenPolicy>, host: &dyn Host) 
     let operation = if policy.is_some() { Operation::Resume } else { Operation::Rollback };
     let (_, state) = chosen(args)?;
     let mut journal = state.unfinished_journal()?;
-    let (mut plan, mut run_config) = RunConfig::of_unfinished(&journal, &state, |text| host.warn(text))?;
-    let given: Result<Vec<_>, _> = args.endpoints.iter().map(|e| endpoint(e, run_config.trust.insecure)).collect();
+    let (mut plan, mut setup) = MemberSetup::of_unfinished(&journal, &state, |text| host.warn(text))?;
+    let given: Result<Vec<_>, _> = args.endpoints.iter().map(|e| endpoint(e, setup.trust.insecure)).collect();
     plan.endpoints.splice(0..0, given?);
     if args.ignores_api_endpoint {
-        run_config.endpoint_check = None;
+        setup.run.endpoint_check = None;
     }
     // A run pauses once. Only `kubeadm-join` can ask for that again.
-    if let Some(proof) = &mut run_config.node_proof {
+    if let Some(proof) = &mut setup.node_proof {
         proof.terms.pauses &= !journal.state().has_paused;
     }
     let judged = journal.state().promoted || journal.state().undo_intended;
     if operation == Operation::Resume && !judged {
-        profile_rules::check_resumed(host.defaults(), &run_config.policy.plugins)?;
+        profile_rules::check_resumed(host.defaults(), &setup.run.policy.plugins)?;
     }
-    if let Some(lost) = run_config.trust.lost() {
+    if let Some(lost) = setup.trust.lost() {
         let notify = |notice| print_notice(host, notice);
-        let files = RunFiles(&run_config);
+        let files = RunFiles(&setup);
         return close::close_without_certificate(operation, &lost, &plan, &mut journal, &files, &notify).await;
     }
     match policy {
-        Some(policy) => run_config.notes.extend(run_config.policy.resume(policy, journal.state(), host.defaults())?),
-        None => run_config.policy.drop_absent_plugins(&host.defaults().distribution, |text| host.warn(text)),
+        Some(policy) => setup.run.notes.extend(setup.run.policy.resume(policy, journal.state(), host.defaults())?),
+        None => setup.run.policy.drop_absent_plugins(&host.defaults().distribution, |text| host.warn(text)),
     }
-    execute_run(operation, plan, &run_config, journal, &state, host).await
+    execute_run(operation, plan, &setup, journal, &state, host).await
 }
 
 /// Returns the only member with an unfinished run.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use runner_core::cluster::{Class, Cluster as _, Member, MemberId};
 use runner_core::pipeline::{
-    DataDir, Failure, FromData, JoinPlan, JournalState, Launcher, Outcome, Running, start_from_data,
+    DataDir, Failure, FromData, JournalState, Launcher, Outcome, RunPlan, Running, start_from_data,
 };
 use runner_core::refusal::Code;
 use runner_core::runner;
@@ -23,7 +23,7 @@ use crate::member::lost_starter::{Caller, warn_if_still_lost};
 use crate::member::node_member::{StartedBy, read_identity};
 use crate::member::supervisor::Action;
 use crate::setup::launcher::ChosenLauncher;
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
 use crate::setup::trust::Connection;
 use crate::state::{MemberState, StateDir};
 
@@ -88,7 +88,7 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
         }
     }
     let held = state.member_journal()?;
-    let (plan, mut config) = RunConfig::of_state(held.journal.state())?;
+    let (plan, mut config) = MemberSetup::of_state(held.journal.state())?;
     if member.is_none() && !held.journal.state().unfinished() {
         check_has_data(&config.launcher, &name).await?;
     }
@@ -142,8 +142,8 @@ async fn start_adopted(member: &NodeMember, order: &StartOrder<'_>, host: &dyn H
 }
 
 async fn start(
-    plan: JoinPlan,
-    mut config: RunConfig,
+    plan: RunPlan,
+    mut config: MemberSetup,
     state: MemberState,
     run: JournalState,
     order: &StartOrder<'_>,

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use runner_config::policy::{Backup, Watch};
 use runner_config::profile::ProfileFile;
-use runner_core::pipeline::{Failure, Gate, OnApprovalTimeout, SilentLearner, StaleLearner, Timeouts};
+use runner_core::pipeline::{Failure, Gate, OnApprovalTimeout, RunLimits, SilentLearner, StaleLearner, Timeouts};
 use runner_core::terms::LauncherKind;
 use runner_etcd::LOCK_PREFIX;
 use runner_kubernetes::{Names, client};
@@ -103,6 +103,7 @@ impl Defaults {
 
     /// Returns the built-in defaults: a node in kubeadm's layout.
     pub fn built_in() -> Self {
+        let RunLimits { gate, timeouts, stale_learner, on_approval_timeout, silent_learner } = RunLimits::default();
         Self {
             pki_dir: PathBuf::from("/etc/kubernetes/pki"),
             data_dir: PathBuf::from("/var/lib/etcd"),
@@ -124,18 +125,24 @@ impl Defaults {
             cache_dir: None,
             kubeconfig: PathBuf::from(client::ADMIN),
             standing_policies: vec![PathBuf::from("/etc/runner/policy.yaml")],
-            gate: Gate::default(),
-            timeouts: Timeouts::default(),
+            gate,
+            timeouts,
             start_elsewhere: Duration::from_secs(30 * 60),
-            stale_learner: StaleLearner::Wait,
-            silent_learner: SilentLearner::Restart,
-            on_approval_timeout: OnApprovalTimeout::Undo,
+            stale_learner,
+            silent_learner,
+            on_approval_timeout,
             backup: None,
             watch: Watch::default(),
             node: FromKubeadm::default(),
             distribution: Distribution::runner(),
             profile: None,
         }
+    }
+
+    /// Returns the limits of a run without flags and without a policy.
+    pub fn to_run_limits(&self) -> RunLimits {
+        let Self { gate, timeouts, stale_learner, on_approval_timeout, silent_learner, .. } = *self;
+        RunLimits { gate, timeouts, stale_learner, on_approval_timeout, silent_learner }
     }
 
     /// Returns the default launcher, as the help shows it.

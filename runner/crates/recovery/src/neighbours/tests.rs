@@ -7,7 +7,7 @@ use runner_core::stored_key::{self, KeyError};
 use serde_json::json;
 
 use super::*;
-use crate::simulation::{make_member, make_plan};
+use crate::simulation::{encode_plan, make_member, make_plan};
 
 const CLUSTER_ID: u64 = 7;
 
@@ -42,7 +42,7 @@ fn the_words_are_pinned() {
             let former_members = own.members.split_off(1);
             own.members.push(make_member(3, 4, false));
             let recovery = json!({
-                "plan": own.plan, "setup": null, "member": own.members[0], "formerMembers": former_members,
+                "plan": encode_plan(own.plan), "setup": null, "member": own.members[0], "formerMembers": former_members,
                 "request": { "ignoresNewer": false, "endpoints": [], "ignoredMembers": ["m2"] },
                 "sourceIndex": 1, "wasRunning": true, "programs": { "etcd": "etcd" }, "phase": "recovered",
                 "startedAt": "2026-01-01T00:00:00Z", "updatedAt": "2026-01-01T00:00:00Z", "oldData": [],

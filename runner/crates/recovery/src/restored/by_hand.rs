@@ -7,7 +7,7 @@ use std::path::Path;
 
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{Command, Lineage, RecoveryClient, Survey, Verdict, decide, make_entry};
-use runner_core::pipeline::{Failure, JoinPlan};
+use runner_core::pipeline::{Failure, RunPlan};
 use runner_core::refusal::Code;
 use runner_core::runner;
 use runner_database::stored;
@@ -30,7 +30,7 @@ impl EarlierCluster<'_> {
     /// and what was not checked.
     pub(super) async fn check(
         &self,
-        plan: &JoinPlan,
+        plan: &RunPlan,
         restored: &MemberList,
         database: &Path,
     ) -> Result<(Vec<Member>, Option<String>), Failure> {
@@ -76,7 +76,7 @@ impl EarlierCluster<'_> {
 }
 
 /// Returns the last members in the data's history, if this node is among them. The journal of a founder names nobody else.
-fn read_last_members(database: &Path, plan: &JoinPlan) -> Vec<Member> {
+fn read_last_members(database: &Path, plan: &RunPlan) -> Vec<Member> {
     let history = read_file(database, stored::read_history).unwrap_or_default();
     let last = history.entries.into_values().next_back().map(|entry| entry.members_after.unwrap_or(entry.members_before));
     let members = Vec::from_iter(last.unwrap_or_default().0.into_iter().map(Member::from));

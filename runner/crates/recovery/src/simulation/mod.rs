@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use futures::future::join;
 
-pub(crate) use self::operator::make_plan;
 use self::operator::{Operator, Source};
+pub(crate) use self::operator::{encode_plan, make_plan};
 pub(crate) use self::world::make_member;
 use self::world::{Fault, Other, Own, Scene, World};
 

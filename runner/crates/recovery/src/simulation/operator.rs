@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use runner_core::cluster::MemberList;
 use runner_core::diagnosis::{Diagnosis, Known, diagnose};
-use runner_core::pipeline::{Failure, Gate, Identity, Interrupt, JoinPlan, Outcome, Timeouts};
+use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome, RunLimits, RunPlan};
 use runner_core::refusal::Code;
 use runner_core::terms::Step;
 use tokio::sync::Notify;
@@ -268,11 +268,17 @@ impl Operator {
     }
 }
 
-pub(crate) fn make_plan(host: usize, number: usize) -> JoinPlan {
+/// Returns the plan as a recovery's journal keeps it.
+pub(crate) fn encode_plan(plan: &RunPlan) -> serde_json::Value {
+    runner_core::pipeline::stored_plan::serialize(plan, serde_json::value::Serializer).unwrap()
+}
+
+pub(crate) fn make_plan(host: usize, number: usize) -> RunPlan {
     let member = make_member(host, 0, false);
-    let plan = serde_json::json!({
-        "run": format!("run-{number:03}"), "name": member.name, "peerUrls": member.peer_urls, "clientUrls": member.client_urls,
-        "endpoints": [], "gate": Gate::default(), "timeouts": Timeouts::default(), "staleLearner": "wait",
-    });
-    serde_json::from_value(plan).unwrap()
+    RunPlan {
+        run: format!("run-{number:03}"),
+        peer_urls: member.peer_urls,
+        client_urls: member.client_urls,
+        ..RunPlan::new(member.name, Vec::new(), RunLimits::default())
+    }
 }

@@ -4,7 +4,8 @@ use std::io;
 use std::path::Path;
 
 use jiff::Timestamp;
-use runner_core::pipeline::{JoinPlan, Journal, JournalState, Outcome};
+use runner_core::pipeline::{Beginning, Journal, JournalState, Outcome, RunPlan};
+use runner_core::workflow::Join;
 
 use super::Run;
 use super::stored::StoredRecord;
@@ -14,13 +15,13 @@ use crate::record::summary::convert_members;
 pub(super) fn list_run(path: &Path) -> io::Result<Option<Run>> {
     let Some(peeked) = Journal::peek(path).map_err(io::Error::other)? else { return Ok(None) };
     let state = &peeked.state;
-    let Some((plan, _)) = &state.begun else { return Ok(None) };
+    let Some(Beginning { plan, join, .. }) = &state.begun else { return Ok(None) };
     // Nothing can resume a run whose member has left.
     let unfinished = state.unfinished() && path.ends_with("journal");
     Ok(Some(Run {
         run: plan.run.clone(),
         started: parse_start_time(&plan.run),
-        operation: name_operation(plan, state).to_owned(),
+        operation: name_operation(plan, join, state).to_owned(),
         member: plan.name.clone(),
         outcome: state.finished.map(|outcome| outcome.name().to_owned()),
         unfinished,
@@ -35,7 +36,7 @@ pub(super) fn list_run(path: &Path) -> io::Result<Option<Run>> {
 pub(super) fn complete_record(path: &Path, record: &mut StoredRecord) -> io::Result<()> {
     let Some(peeked) = Journal::peek(path).map_err(io::Error::other)? else { return Ok(()) };
     let state = &peeked.state;
-    let Some((plan, setup)) = &state.begun else { return Ok(()) };
+    let Some(Beginning { plan, setup, .. }) = &state.begun else { return Ok(()) };
     let summary = &mut record.summary;
     summary.gate.get_or_insert(plan.gate.into());
     if summary.labels.is_empty() {
@@ -52,8 +53,8 @@ pub(super) fn complete_record(path: &Path, record: &mut StoredRecord) -> io::Res
     Ok(())
 }
 
-fn name_operation(plan: &JoinPlan, state: &JournalState) -> &'static str {
-    match plan.replaces {
+fn name_operation(plan: &RunPlan, join: &Join, state: &JournalState) -> &'static str {
+    match join.replaces {
         Some(_) => "replace",
         None if is_init(plan, state) => "init",
         None if is_founding(state) => "start",
@@ -62,7 +63,7 @@ fn name_operation(plan: &JoinPlan, state: &JournalState) -> &'static str {
 }
 
 /// Whether `init` wrote the journal: its member is alone in its cluster, and knows no earlier one.
-fn is_init(plan: &JoinPlan, state: &JournalState) -> bool {
+fn is_init(plan: &RunPlan, state: &JournalState) -> bool {
     let is_alone = state.before.as_ref().is_some_and(|(list, _)| list.members.len() == 1);
     is_alone && is_founding(state) && plan.endpoints == plan.client_urls
 }

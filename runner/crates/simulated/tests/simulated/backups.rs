@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::pipeline::{Backup, Backups, JoinLock as _, Operation, Purpose, Source, Tell, Verdict};
+use runner_core::pipeline::{Backup, Backups, JoinLock as _, Operation, Source, Tell, Verdict};
 use runner_core::terms::Outcome;
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Moment, Simulation};
@@ -136,7 +136,7 @@ fn none_is_made_for_a_learner_that_is_refused() {
     let kept = careful(&mut world, Duration::from_secs(30));
     for run in 2..5 {
         world.forget_the_run();
-        (world.plan_mut().purpose, world.plan_mut().run) = (Purpose::Promotion, format!("run-{run}"));
+        world.plan_mut().run = format!("run-{run}");
         let refuses = run < 4;
         if refuses {
             world.verdicts().promotion.lock().unwrap().push(Verdict::Reject { reason: "no".to_owned() });

@@ -10,7 +10,7 @@ use runner_core::change::{Change, ChangeKind, InitiatorKind, Labels};
 use runner_core::event::EventKind;
 use runner_core::pipeline::{NodeMetadata, NodeSource, Operation, Verdict};
 use runner_core::terms::Outcome;
-use runner_core::workflow::{RemovalCondition, plan_removal, plan_standby};
+use runner_core::workflow::{RemovalCondition, Role};
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{NODE, VERSIONS, World, closed, virtually};
 use runner_simulated::{Faults, Incident};
@@ -62,7 +62,7 @@ fn plan_removal_of_last_voter() -> World {
     let mut world = World::of(VERSIONS[3], 3, Faults::none());
     let name = world.simulation.voter(3);
     let member = world.simulation.baseline().members.into_iter().find(|member| member.name == name).unwrap();
-    *world.plan_mut() = plan_removal(world.plan().clone(), member, RemovalCondition::Always);
+    world.choose_removal(member, RemovalCondition::Always);
     world.verdicts().findings.lock().unwrap().push(closed());
     world
 }
@@ -109,7 +109,7 @@ fn label_that_contradicts_the_node_is_refused() {
 #[test]
 fn standby_is_not_among_the_voters_afterwards() {
     let mut world = World::of(VERSIONS[3], 3, Faults::none());
-    *world.plan_mut() = plan_standby(world.plan().clone());
+    world.join_mut().role = Role::Standby;
 
     let change = run_and_read_change(&world, Outcome::StandingBy);
 

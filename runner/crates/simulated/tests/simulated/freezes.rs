@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::change::ChangeKind;
-use runner_core::pipeline::{Finding, Gate, JoinLock as _, Operation, Replaced, Verdict};
+use runner_core::pipeline::{Finding, Gate, JoinLock as _, Operation, Verdict};
 use runner_core::policy_keys::StoredPolicy;
 use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
 use runner_core::terms::{OnApprovalTimeout, Outcome};
-use runner_core::workflow::{RemovalCondition, plan_removal};
+use runner_core::workflow::{Initiator, RemovalCondition};
 use runner_simulated::policy::{StoredRules, Verdicts};
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{VERSIONS, World, closed, virtually};
@@ -91,8 +91,8 @@ impl Way {
             world.wait(Duration::from_secs(10));
         }
         match self {
-            Self::PromoteInPlace => world.plan_mut().replaces = Some(Replaced { member, first: true }),
-            Self::Remove => *world.plan_mut() = plan_removal(world.plan().clone(), member, RemovalCondition::Always),
+            Self::PromoteInPlace => world.choose_promotion(Some(member), Initiator::Operator),
+            Self::Remove => world.choose_removal(member, RemovalCondition::Always),
             Self::Resume => {
                 let usual = world.plan().clone();
                 (world.plan_mut().timeouts.approval, world.plan_mut().on_approval_timeout) =

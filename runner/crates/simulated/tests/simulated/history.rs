@@ -5,8 +5,9 @@ use std::time::Duration;
 use runner_core::change::ChangeKind;
 use runner_core::cluster::{Cluster as _, Reason};
 use runner_core::history::{EntryKind, MemberRequest, MemberRole, RecentHistory};
-use runner_core::pipeline::{Operation, Purpose, Replaced, Verdict};
+use runner_core::pipeline::{Operation, Verdict};
 use runner_core::terms::Outcome;
+use runner_core::workflow::RemovalCondition;
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{VERSIONS, World, closed, virtually};
 use runner_simulated::{Fault, Faults, Incident, Moment, Op, When};
@@ -32,7 +33,7 @@ fn plan_removal(world: &World, run: &str, voter: usize) -> World {
     let name = world.simulation.voter(voter);
     let member = world.simulation.members().members.into_iter().find(|member| member.name == name).unwrap();
     let mut world = world.beside(run);
-    (world.plan_mut().purpose, world.plan_mut().replaces) = (Purpose::Removal, Some(Replaced { member, first: false }));
+    world.choose_removal(member, RemovalCondition::Always);
     world
 }
 
@@ -106,7 +107,7 @@ fn a_resumed_replacement_has_the_removal_only_if_its_entry_had_announced_it() {
         let mut announcements = Vec::new();
         for call in 1.. {
             let world = replacing(VERSION, 3, is_down, Faults::none());
-            let removal = MemberRequest { id: world.plan().replaces.as_ref().unwrap().member.id, role: MemberRole::Absent };
+            let removal = MemberRequest { id: world.leaving_member().unwrap().id, role: MemberRole::Absent };
             virtually(begin_history(&world));
             if virtually(world.run_until_crash(Operation::Join, world.simulation.calls() + call, Moment::After)).is_some() {
                 break;
@@ -148,7 +149,7 @@ fn a_rollback_completes_the_entry_of_a_replacement_that_has_only_removed() {
 fn a_removal_that_another_tool_overtakes_is_unrecorded() {
     let world = WORLDS[3]();
     virtually(begin_history(&world));
-    let (id, writes) = (world.plan().replaces.as_ref().unwrap().member.id, world.simulation.count(Op::WriteHistory));
+    let (id, writes) = (world.leaving_member().unwrap().id, world.simulation.count(Op::WriteHistory));
     let overtake = async {
         while world.simulation.count(Op::WriteHistory) == writes {
             sleep(Duration::from_millis(1)).await;

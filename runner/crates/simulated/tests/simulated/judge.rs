@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{DataDir, JoinLock as _, Operation, Replaced};
+use runner_core::workflow::Initiator;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Simulation};
 
@@ -40,7 +41,7 @@ fn a_harmful_removal_is_rejected() {
         (Incident::Heal, 1, "removed the leader"),
     ] {
         let mut world = three_voters();
-        world.plan_mut().replaces = Some(Replaced { member: voter(&world, number), first: false });
+        world.join_mut().replaces = Some(Replaced { member: voter(&world, number), first: false });
         world.simulation.incident(fault);
         // A test entry excuses only what happens after it.
         virtually(world.cluster().propose(&leader_url(&world))).unwrap();
@@ -84,7 +85,7 @@ fn harm_to_a_member_that_others_put_on_the_node_is_rejected() {
 
     let member = world.simulation.members().members.pop().unwrap();
     remove(&world, member.id);
-    world.plan_mut().replaces = Some(Replaced { member, first: true });
+    world.choose_promotion(Some(member), Initiator::Operator);
     assert_rejected(&world, "is no voter any more");
 }
 

@@ -82,7 +82,7 @@ fn set(flag: &AtomicBool, value: bool) {
 }
 
 fn has_old_member(world: &World) -> bool {
-    world.simulation.members().get(world.plan().replaces.as_ref().unwrap().member.id).is_some()
+    world.simulation.members().get(world.leaving_member().unwrap().id).is_some()
 }
 
 /// Runs the operation after a killed process' lock has expired.

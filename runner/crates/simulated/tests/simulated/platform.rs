@@ -72,7 +72,7 @@ fn the_node_of_a_replaced_member_may_be_ill() {
     world.simulation.incident(Incident::Crash(name.clone()));
     let old = world.simulation.members().members.into_iter().find(|member| member.name == name).expect("it is there");
     let (old_id, other) = (old.id, world.simulation.members().members[0].id);
-    world.plan_mut().replaces = Some(Replaced { member: old, first: true });
+    world.join_mut().replaces = Some(Replaced { member: old, first: true });
     let about = |id: MemberId| {
         let mut nodes = Arc::into_inner(nodes(Severity::Error)).expect("nobody else has it");
         nodes.finding.member = Some(id.to_string());

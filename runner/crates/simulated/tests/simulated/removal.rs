@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use runner_core::pipeline::{Interrupt, Operation, Purpose, Replaced, observe_led};
+use runner_core::pipeline::{Interrupt, Operation, observe_led};
 use runner_core::terms::Outcome;
 use runner_core::workflow::RemovalCondition;
 use runner_simulated::world::{VERSIONS, World, virtually};
@@ -97,11 +97,11 @@ fn a_voter_that_never_hears_of_the_leader_counts_as_failed() {
 /// A run removes a learner that runs if an operator asks for it, but not as an eviction, and not after Ctrl-C.
 #[test]
 fn a_run_removes_only_on_its_condition() {
-    for (purpose, runs, interrupted, outcome) in [
-        (Purpose::Removal, true, false, Outcome::Removed),
-        (Purpose::Removal, true, true, Outcome::Interrupted),
-        (Purpose::Eviction, true, false, Outcome::CheckRefused),
-        (Purpose::Eviction, false, false, Outcome::Removed),
+    for (condition, runs, interrupted, outcome) in [
+        (RemovalCondition::StillDown, true, false, Outcome::Removed),
+        (RemovalCondition::StillDown, true, true, Outcome::Interrupted),
+        (RemovalCondition::StillAbsent, true, false, Outcome::CheckRefused),
+        (RemovalCondition::StillAbsent, false, false, Outcome::Removed),
     ] {
         let mut world = crate::watch::standing_by(VERSIONS[3]);
         if !runs {
@@ -110,7 +110,7 @@ fn a_run_removes_only_on_its_condition() {
         }
         world.forget_the_run();
         let member = world.simulation.members().learners().next().cloned().expect("it stands by");
-        (world.plan_mut().purpose, world.plan_mut().replaces) = (purpose, Some(Replaced { member, first: true }));
+        world.choose_removal(member, condition);
         let interrupt = Interrupt::default();
         let at_the_lock = async {
             while interrupted && !interrupt.undo.is_cancelled() {
@@ -120,7 +120,7 @@ fn a_run_removes_only_on_its_condition() {
         };
         let (ended, ()) =
             virtually(async { tokio::join!(world.interruptible(Operation::Join, interrupt.clone()), at_the_lock) });
-        assert_eq!(ended.outcome, outcome, "{purpose:?}: {ended:?}");
+        assert_eq!(ended.outcome, outcome, "{condition:?}: {ended:?}");
         assert_eq!(world.simulation.removed().len(), usize::from(outcome == Outcome::Removed));
         assert_eq!(world.simulation.lock_holder(), None);
     }
@@ -129,11 +129,12 @@ fn a_run_removes_only_on_its_condition() {
 /// The operator has agreed to the removal of a voter that was down. A backup may have taken minutes since.
 #[test]
 fn a_voter_that_was_chosen_as_down_stays_if_it_is_back() {
-    for (was_down, outcome) in [(true, Outcome::CheckRefused), (false, Outcome::Removed)] {
+    for (condition, outcome) in
+        [(RemovalCondition::StillDown, Outcome::CheckRefused), (RemovalCondition::Always, Outcome::Removed)]
+    {
         let mut world = World::of(VERSIONS[3], 3, Faults::none());
         let member = world.simulation.members().voters().last().cloned().expect("there are three");
-        (world.plan_mut().purpose, world.plan_mut().replaces) =
-            (Purpose::Removal, Some(Replaced { member, first: was_down }));
+        world.choose_removal(member, condition);
         assert_eq!(virtually(world.run(Operation::Join)).outcome, outcome);
     }
 }

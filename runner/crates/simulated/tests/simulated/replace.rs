@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use runner_core::pipeline::{Conclusion, Operation, Purpose, Replaced};
+use runner_core::pipeline::{Conclusion, Operation, Replaced};
 use runner_core::terms::Outcome;
-use runner_core::workflow::RemovalCondition;
+use runner_core::workflow::{Join, RemovalCondition, Role};
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Moment, MutationKind};
 
@@ -15,7 +15,7 @@ pub(crate) fn replacing(version: &str, voters: usize, down: bool, faults: Faults
     let mut world = World::of(version, voters, faults);
     let name = world.simulation.voter(voters);
     let member = world.simulation.baseline().members.into_iter().find(|member| member.name == name).expect("it is there");
-    world.plan_mut().replaces = Some(Replaced { member, first: down });
+    world.join_mut().replaces = Some(Replaced { member, first: down });
     if down {
         world.simulation.incident(Incident::Crash(name));
         world.wait(Duration::from_secs(10));
@@ -25,7 +25,7 @@ pub(crate) fn replacing(version: &str, voters: usize, down: bool, faults: Faults
 
 /// Whether the replaced member is gone.
 fn gone(world: &World) -> bool {
-    let old = world.plan().replaces.clone().expect("it replaces one").member;
+    let old = world.join().replaces.clone().expect("it replaces one").member;
     world.simulation.members().get(old.id).is_none()
 }
 
@@ -37,7 +37,7 @@ async fn later(world: &World, operation: Operation) -> Conclusion {
 
 /// Asserts that no running member has left before its successor had a vote.
 fn in_order(world: &World, context: &str) {
-    let old = world.plan().replaces.clone().expect("it replaces one");
+    let old = world.join().replaces.clone().expect("it replaces one");
     let changes = world.simulation.mutations();
     let left = changes.iter().position(|change| change.kind == MutationKind::Removed && change.id == old.member.id);
     let promoted = changes.iter().position(|change| change.kind == MutationKind::Promoted);
@@ -73,7 +73,7 @@ fn a_member_is_replaced_wherever_its_runner_dies() {
 #[test]
 fn a_replacement_notices_that_the_member_has_left_since_it_was_chosen() {
     let world = replacing("3.7.3", 4, false, Faults::none());
-    let old = world.plan().replaces.clone().expect("it replaces").member;
+    let old = world.join().replaces.clone().expect("it replaces").member;
     let removal = world.plan_removal(old, RemovalCondition::Always);
     assert_eq!(virtually(removal.run(Operation::Join)).outcome, Outcome::Removed);
 
@@ -160,7 +160,8 @@ fn a_voter_replaces_nobody() {
         let list = world.simulation.members();
         let voter = |name: String| list.members.iter().find(|member| member.name == name).cloned().expect("it is there");
         let member = voter(if other { world.simulation.voter(1) } else { world.plan().name.clone() });
-        (world.plan_mut().run, world.plan_mut().replaces) = ("run-2".to_owned(), Some(Replaced { member, first: false }));
+        world.plan_mut().run = "run-2".to_owned();
+        world.join_mut().replaces = Some(Replaced { member, first: false });
         let conclusion = virtually(world.run(Operation::Join));
         assert_eq!(conclusion.outcome, Outcome::CheckRefused, "{conclusion:?}");
         assert!(conclusion.message.contains("is a voter already"), "{conclusion:?}");
@@ -172,15 +173,16 @@ fn a_voter_replaces_nobody() {
 #[test]
 fn a_standby_learner_keeps_a_dead_voter_in_the_list() {
     let mut world = World::of(VERSIONS[3], 3, Faults::none());
-    world.plan_mut().purpose = Purpose::Standby;
+    world.join_mut().role = Role::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
     let standby = world.simulation.members().learners().next().cloned().expect("a learner");
     world.forget_the_run();
     let name = world.simulation.voter(3);
     let member = world.simulation.baseline().members.into_iter().find(|member| member.name == name).expect("a voter");
     world.simulation.incident(Incident::Crash(name));
+    *world.join_mut() = Join { role: Role::Voter, replaces: Some(Replaced { member, first: true }) };
     let plan = world.plan_mut();
-    (plan.run, plan.purpose, plan.replaces) = ("run-2".to_owned(), Purpose::Voter, Some(Replaced { member, first: true }));
+    plan.run = "run-2".to_owned();
     // Another node: the standby learner is not its own.
     plan.peer_urls = vec!["http://another:2380".to_owned()];
     let conclusion = virtually(later(&world, Operation::Join));
@@ -194,7 +196,7 @@ fn a_voter_behind_a_firewall_stays() {
     let mut world = World::of(VERSIONS[3], 3, Faults::none());
     let name = world.simulation.voter(3);
     let member = world.simulation.baseline().members.into_iter().find(|member| member.name == name).expect("a voter");
-    world.plan_mut().replaces = Some(Replaced { member, first: true });
+    world.join_mut().replaces = Some(Replaced { member, first: true });
     world.simulation.incident(Incident::Hide(vec![name]));
     let conclusion = virtually(later(&world, Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::CheckRefused, "{conclusion:?}");

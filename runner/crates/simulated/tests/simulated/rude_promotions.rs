@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use runner_core::pipeline::Operation;
+use runner_core::workflow::Initiator;
 use runner_simulated::rude::Actor;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Incident, Moment, When};
@@ -31,7 +32,8 @@ fn takes_the_learner(actor: Actor) -> bool {
 fn with_a_free_place(version: &str) -> World {
     let mut world = standing_by(version);
     world.forget_the_run();
-    (world.plan_mut().most_voters, world.plan_mut().run) = (Some(4), "run-2".to_owned());
+    world.choose_promotion(None, Initiator::Watcher { max_voters: 4 });
+    world.plan_mut().run = "run-2".to_owned();
     world
 }
 
@@ -44,7 +46,7 @@ fn meddle(world_of: fn(&str) -> World, stay: usize, voters: usize) -> (usize, us
             for call in (1 + number % STEP..).step_by(STEP) {
                 let mut world = world_of(version);
                 let before = world.simulation.calls();
-                let lost = world.plan().replaces.as_ref().map(|replaced| replaced.member.id);
+                let lost = world.leaving_member().map(|lost| lost.id);
                 for incident in actor.incidents(stay) {
                     world.simulation.schedule(When::AnyCall(before as usize + call), incident);
                 }

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use runner_core::cluster::{Member, quorum};
-use runner_core::pipeline::{Operation, Purpose, Replaced};
+use runner_core::pipeline::Operation;
 use runner_core::terms::Outcome;
+use runner_core::workflow::{Removal, RemovalCondition};
 use runner_simulated::rude::Actor;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{By, Incident, Moment, MutationKind, Op, When};
@@ -42,9 +43,9 @@ impl Chosen {
 }
 
 /// Runs the command to its end, or kills it in this call.
-async fn removed(world: &World, run: &str, chosen: &Replaced, dies: Option<u64>) -> Option<Result<(), (Outcome, String)>> {
+async fn removed(world: &World, run: &str, chosen: &Removal, dies: Option<u64>) -> Option<Result<(), (Outcome, String)>> {
     let mut world = world.beside(run);
-    (world.plan_mut().purpose, world.plan_mut().replaces) = (Purpose::Removal, Some(chosen.clone()));
+    world.choose_removal(chosen.member.clone(), chosen.condition);
     let ended = match dies {
         Some(call) => world.run_until_crash(Operation::Join, call, Moment::After).await?,
         None => world.run(Operation::Join).await,
@@ -107,7 +108,9 @@ fn only_the_chosen_member_goes_whoever_meddles() {
                     for incident in actor.incidents(VOTERS - 1) {
                         world.simulation.schedule(When::AnyCall(call as usize), incident);
                     }
-                    let agreed = Replaced { member: member.clone(), first: chosen == Chosen::LostVoter };
+                    let condition =
+                        if chosen == Chosen::LostVoter { RemovalCondition::StillDown } else { RemovalCondition::Always };
+                    let agreed = Removal { member: member.clone(), condition };
                     let first = virtually(removed(&world, "first", &agreed, dies.then_some(call)));
                     if world.simulation.calls() < call {
                         break;

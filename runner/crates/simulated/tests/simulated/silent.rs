@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use runner_core::cluster::Reason;
 use runner_core::event::EventKind;
-use runner_core::pipeline::{Operation, Purpose};
+use runner_core::pipeline::Operation;
 use runner_core::terms::{Outcome, SilentLearner, Step};
+use runner_core::workflow::Role;
 use runner_simulated::{CatchUp, Fault, Faults, Incident, Moment, MutationKind, Op, Simulation, When};
 use tokio::time::Instant;
 
@@ -149,11 +150,12 @@ fn a_learner_that_is_slow_to_publish_itself_again_is_not_restarted() {
     let builder = Simulation::builder().version("3.7.3").voters(3);
     let slow = builder.start_delays(Duration::from_millis(30), Duration::from_millis(150)).seed(7);
     let mut world = World::new(slow);
-    (world.plan_mut().silent_learner, world.plan_mut().purpose) = (SilentLearner::Restart, Purpose::Standby);
+    world.plan_mut().silent_learner = SilentLearner::Restart;
+    world.join_mut().role = Role::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
     world.forget_the_run();
     world.simulation.incident(Incident::CrashNewcomer);
-    world.plan_mut().purpose = Purpose::Voter;
+    world.join_mut().role = Role::Voter;
     world.plan_mut().run = "run-2".to_owned();
     joined(&world);
     assert_eq!((world.simulation.count(Op::Stop), world.simulation.count(Op::Start)), (0, 2), "{}", world.story());

@@ -2,23 +2,25 @@
 
 use std::time::Duration;
 
-use runner_core::pipeline::{Operation, Purpose, Verdict};
+use runner_core::pipeline::{Operation, Verdict};
 use runner_core::terms::{OnApprovalTimeout, Outcome};
+use runner_core::workflow::{Initiator, Join, Role, Workflow};
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Moment};
 
-fn with(version: &str, purpose: Purpose) -> World {
+fn plan_standby(version: &str) -> World {
     let mut world = World::of(version, 3, Faults::none());
-    world.plan_mut().purpose = purpose;
+    world.join_mut().role = Role::Standby;
     world
 }
 
 /// A world with a standby learner of this node, and no run.
 fn standing_by(version: &str) -> World {
-    let mut world = with(version, Purpose::Standby);
+    let mut world = plan_standby(version);
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
     world.forget_the_run();
-    (world.plan_mut().purpose, world.plan_mut().run) = (Purpose::Promotion, "run-2".to_owned());
+    world.choose_promotion(None, Initiator::Operator);
+    world.plan_mut().run = "run-2".to_owned();
     world
 }
 
@@ -37,7 +39,7 @@ fn votes(world: &World, context: &str) -> bool {
 fn a_standby_learner_gets_no_vote_wherever_its_runner_dies() {
     for version in VERSIONS {
         for k in 1.. {
-            let (world, context) = (with(version, Purpose::Standby), format!("{version}, killed after call {k}"));
+            let (world, context) = (plan_standby(version), format!("{version}, killed after call {k}"));
             let ended = virtually(world.run_until_crash(Operation::Join, k, Moment::After));
             let conclusion = match ended.clone() {
                 Some(conclusion) => conclusion,
@@ -106,7 +108,8 @@ fn a_standby_learner_that_others_promote_is_a_voter() {
     let mut world = standing_by(VERSIONS[3]);
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Joined);
     world.forget_the_run();
-    (world.plan_mut().purpose, world.plan_mut().run) = (Purpose::Standby, "run-3".to_owned());
+    world.choose(Workflow::Join(Join { role: Role::Standby, replaces: None }));
+    world.plan_mut().run = "run-3".to_owned();
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!((conclusion.outcome, conclusion.message.as_str()), (Outcome::Joined, "newcomer is a voter"));
 }
@@ -114,7 +117,8 @@ fn a_standby_learner_that_others_promote_is_a_voter() {
 /// Whoever removes the learner meanwhile does not get a new one.
 #[test]
 fn a_learner_that_is_gone_is_not_added_again() {
-    let mut world = with(VERSIONS[3], Purpose::Promotion);
+    let mut world = World::of(VERSIONS[3], 3, Faults::none());
+    world.choose_promotion(None, Initiator::Operator);
     world.plan_mut().run = "run-2".to_owned();
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::RolledBack, "{conclusion:?}");

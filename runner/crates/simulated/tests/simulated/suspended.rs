@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use runner_core::pipeline::{Operation, Replaced};
+use runner_core::pipeline::Operation;
 use runner_core::terms::Outcome;
+use runner_core::workflow::Initiator;
 use runner_simulated::world::{VERSIONS, virtually};
 use runner_simulated::{Incident, Moment, Op};
 use tokio::sync::Notify;
@@ -23,7 +24,7 @@ fn a_watcher_that_was_suspended_harms_nobody() {
             let mut second = first.beside("run-3");
             let name = simulation.voter(4);
             let member = simulation.members().members.into_iter().find(|member| member.name == name).expect("it is there");
-            second.plan_mut().replaces = Some(Replaced { member, first: true });
+            second.choose_promotion(Some(member), Initiator::Watcher { max_voters: 5 });
             let call = simulation.calls() + k;
             let suspended = simulation.suspend_at(call, moment, Duration::from_secs(20 * 60));
             let over = Notify::new();

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use runner_core::event::EventKind;
-use runner_core::pipeline::{Operation, Purpose, Replaced};
+use runner_core::pipeline::Operation;
 use runner_core::terms::Outcome;
+use runner_core::workflow::RemovalCondition;
 use runner_simulated::Faults;
 use runner_simulated::world::{World, virtually};
 
@@ -29,8 +30,7 @@ fn join_promotion_and_removal_each_warn_once() {
 
         world = World::of(version, 3, Faults::none());
         let member = world.simulation.members().voters().last().cloned().expect("there are three");
-        world.plan_mut().purpose = Purpose::Removal;
-        world.plan_mut().replaces = Some(Replaced { member, first: false });
+        world.choose_removal(member, RemovalCondition::Always);
         assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Removed);
         assert_eq!(count_warnings(&world), each);
     }

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use runner_core::cluster::{AlarmKind, Member, Reason, View};
-use runner_core::pipeline::{Conclusion, Operation, Purpose, Replaced, plan_replacement};
+use runner_core::pipeline::{Conclusion, Operation, Replaced, plan_replacement};
 use runner_core::terms::Outcome;
+use runner_core::workflow::{Initiator, RemovalCondition, Role};
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Fault, Faults, Incident, Op, Simulation, When};
 
@@ -30,19 +31,19 @@ pub(crate) fn voter(world: &World, number: usize) -> Member {
 /// Returns a world whose next run is this command.
 fn prepare(command: Command, version: &str, voters: usize, write_rate: u64) -> World {
     let mut world = World::new(Simulation::builder().version(version).voters(voters).write_rate(write_rate).seed(7));
-    if let Command::Remove(number) | Command::Replace(number) = command {
-        world.plan_mut().replaces = Some(Replaced { member: voter(&world, number), first: false });
+    match command {
+        Command::Join => {}
+        Command::Promote => {
+            world.join_mut().role = Role::Standby;
+            assert_eq!(run(&world).outcome, Outcome::StandingBy);
+            world.forget_the_run();
+            world.choose_promotion(None, Initiator::Operator);
+        }
+        Command::Remove(number) => world.choose_removal(voter(&world, number), RemovalCondition::Always),
+        Command::Replace(number) => {
+            world.join_mut().replaces = Some(Replaced { member: voter(&world, number), first: false })
+        }
     }
-    if command == Command::Promote {
-        world.plan_mut().purpose = Purpose::Standby;
-        assert_eq!(run(&world).outcome, Outcome::StandingBy);
-        world.forget_the_run();
-    }
-    world.plan_mut().purpose = match command {
-        Command::Promote => Purpose::Promotion,
-        Command::Remove(_) => Purpose::Removal,
-        Command::Join | Command::Replace(_) => Purpose::Voter,
-    };
     world
 }
 
@@ -83,7 +84,7 @@ fn run_with_fault(world: &World, command: Command, fault: &[Incident], call: u64
     assert!(call > 1 || world.simulation.quorum_lost().is_zero(), "{}", context());
     let list = world.simulation.members();
     let has_joined = list.voters().any(|member| member.name == NODE);
-    let has_left = world.plan().replaces.as_ref().map(|old| list.get(old.member.id).is_none());
+    let has_left = world.leaving_member().map(|old| list.get(old.id).is_none());
     let is_true = match end.outcome {
         Outcome::Joined => has_joined && has_left != Some(false),
         Outcome::Removed => has_left == Some(true),
@@ -149,8 +150,7 @@ fn a_leader_that_is_replaced_hands_over_before_its_successor_gets_data() {
 fn a_handover_that_fails_once_costs_no_election() {
     for fault in [Fault::AnswerLost, Fault::ConnectionLost, Fault::Fail(Reason::Unreachable), Fault::Fail(Reason::Unknown)] {
         let mut world = World::of(VERSIONS[3], 3, Faults::none().at(Op::MoveLeader, 1, fault));
-        world.plan_mut().purpose = Purpose::Removal;
-        world.plan_mut().replaces = Some(Replaced { member: voter(&world, 1), first: false });
+        world.choose_removal(voter(&world, 1), RemovalCondition::Always);
         assert_eq!(run(&world).outcome, Outcome::Removed, "{fault:?}\n{}", world.story());
         assert_eq!(world.simulation.leaderless(), Duration::ZERO);
     }
@@ -165,7 +165,7 @@ fn a_voter_with_a_hanging_disk_leaves_first_even_if_nobody_writes() {
         plan_replacement(&*world.cluster(), &view, voter(&world, 3).id).await.unwrap()
     });
     assert!(planned.first);
-    world.plan_mut().replaces = Some(planned);
+    world.join_mut().replaces = Some(planned);
     assert_eq!(run(&world).outcome, Outcome::Joined, "{}", world.story());
 }
 
@@ -195,7 +195,7 @@ fn a_second_cluster_with_the_same_ids_is_refused_in_any_order() {
 fn a_removal_that_has_queued_behind_another_one_is_refused() {
     let first = prepare(Command::Remove(2), VERSIONS[3], 3, 200);
     let mut second = first.beside("run-2");
-    second.plan_mut().replaces = Some(Replaced { member: voter(&first, 3), first: false });
+    second.choose_removal(voter(&first, 3), RemovalCondition::Always);
     let ends = virtually(async { tokio::join!(first.run(Operation::Join), second.run(Operation::Join)) });
     assert_eq!(first.simulation.members().voters().count(), 2, "{ends:?}");
 }

@@ -8,9 +8,9 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 use runner_core::cluster::Reason;
-use runner_core::pipeline::{Absent, Interrupt, JoinLock as _, NodeSource, Operation, Purpose, Replaced, Verdict};
+use runner_core::pipeline::{Absent, Interrupt, JoinLock as _, NodeSource, Operation, Verdict};
 use runner_core::terms::Outcome;
-use runner_core::workflow::RemovalCondition;
+use runner_core::workflow::{Initiator, RemovalCondition, Role};
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Moment, MutationKind, Op, When};
@@ -27,9 +27,9 @@ pub(crate) fn wanted(voters: usize) -> Wanted {
 /// A world with a standby learner that is to become a voter.
 pub(crate) fn standing_by(version: &str) -> World {
     let mut world = World::of(version, 3, Faults::none());
-    world.plan_mut().purpose = Purpose::Standby;
+    world.join_mut().role = Role::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
-    world.plan_mut().purpose = Purpose::Promotion;
+    world.choose_promotion(None, Initiator::Operator);
     world
 }
 
@@ -146,7 +146,6 @@ fn a_learner_that_is_connected_late_has_a_vote_soon() {
         simulation.incident(Incident::Split(vec![NODE.to_owned()]));
         world.wait(Duration::from_secs(30));
         simulation.incident(Incident::WriteRate(0));
-        world.plan_mut().purpose = Purpose::Promotion;
         let began = simulation.elapsed();
         let connects = async {
             sleep(away).await;
@@ -227,7 +226,7 @@ fn a_lost_voter_makes_way_for_a_learner_and_only_after_its_time() {
 /// the last one.
 pub(crate) fn in_place_of_a_lost_one(version: &str, voters: usize, down: usize) -> World {
     let mut world = World::of(version, voters, Faults::none());
-    world.plan_mut().purpose = Purpose::Standby;
+    world.join_mut().role = Role::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
     world.forget_the_run();
     for voter in (1..=voters).rev().take(down) {
@@ -235,8 +234,7 @@ pub(crate) fn in_place_of_a_lost_one(version: &str, voters: usize, down: usize) 
     }
     let last = world.simulation.voter(voters);
     let member = world.simulation.members().members.into_iter().find(|member| member.name == last);
-    world.plan_mut().replaces = Some(Replaced { member: member.expect("it is there"), first: true });
-    (world.plan_mut().purpose, world.plan_mut().most_voters) = (Purpose::Promotion, Some(voters));
+    world.choose_promotion(Some(member.expect("it is there")), Initiator::Watcher { max_voters: voters });
     world.plan_mut().run = "run-2".to_owned();
     world.wait(Duration::from_secs(10));
     world
@@ -283,16 +281,16 @@ fn a_lost_voter_is_replaced_also_where_there_is_room_for_another_one() {
 #[test]
 fn a_learner_takes_a_free_place_before_that_of_a_lost_voter() {
     let mut world = in_place_of_a_lost_one(VERSIONS[3], 4, 1);
-    let lost = world.plan().replaces.clone().expect("it was chosen").member;
+    let lost = world.leaving_member().cloned().expect("it was chosen");
     let (cluster, lock) = (world.cluster(), world.simulation.lock("watcher", "watcher"));
     let mut watcher = Watcher::new(wanted(5), world.simulation.endpoints());
-    watcher.set_lost(Some(lost), &|_| ());
+    watcher.set_lost(Some(lost.clone()), &|_| ());
     match virtually(watcher.observe(&*cluster, &*lock, &|_| ())) {
         Look::Ready { in_place_of, .. } => assert_eq!(in_place_of, None),
         other => panic!("{other:?}"),
     }
     // Another watcher had chosen it before the place became free.
-    world.plan_mut().most_voters = Some(5);
+    world.choose_promotion(Some(lost), Initiator::Watcher { max_voters: 5 });
     let conclusion = virtually(world.run(Operation::Join));
     assert!(conclusion.message.contains("stays, as the cluster has 4 voters"), "{conclusion:?}");
     assert_eq!(world.simulation.members().voters().count(), 4);
@@ -407,7 +405,7 @@ fn a_voter_stays_if_nobody_tells_whether_it_runs() {
 #[test]
 fn a_voter_is_looked_at_again_after_each_try() {
     let world = in_place_of_a_lost_one(VERSIONS[3], 3, 1);
-    let lost = world.plan().replaces.clone().expect("it was chosen").member;
+    let lost = world.leaving_member().cloned().expect("it was chosen");
     let (cluster, lock) = (world.cluster(), world.simulation.lock("watcher", "watcher"));
     let mut watcher = Watcher::new(wanted(3), world.simulation.endpoints());
     let hands_out =
@@ -439,7 +437,7 @@ fn one_learner_takes_the_place_of_one_lost_voter() {
     world.forget_the_run();
     let other = world.simulation.voter(4);
     let member = world.simulation.members().members.into_iter().find(|member| member.name == other);
-    world.plan_mut().replaces = Some(Replaced { member: member.expect("it is there"), first: true });
+    world.choose_promotion(Some(member.expect("it is there")), Initiator::Watcher { max_voters: 5 });
     world.plan_mut().run = "run-3".to_owned();
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::CheckRefused, "{conclusion:?}");
@@ -545,7 +543,7 @@ fn a_join_that_waits_for_the_place_of_such_a_learner_gets_it() {
 #[test]
 fn a_learner_that_is_new_takes_nobodys_place_at_once() {
     let mut world = World::of(VERSIONS[3], 5, Faults::none());
-    world.plan_mut().purpose = Purpose::Standby;
+    world.join_mut().role = Role::Standby;
     world.simulation.incident(Incident::Crash(world.simulation.voter(5)));
     let (cluster, lock) = (world.cluster(), world.simulation.lock("watcher", "watcher"));
     let mut watcher =

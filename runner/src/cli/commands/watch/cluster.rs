@@ -8,17 +8,18 @@ use runner_config::policy::Watch;
 use runner_core::Problem;
 use runner_core::change::{ChangeKind, InitiatorKind, Occasion};
 use runner_core::cluster::{Cluster, View};
-use runner_core::pipeline::{Failure, Interrupt, JoinPlan, NodeSource, Outcome, PolicyEngine, Services};
+use runner_core::pipeline::{Failure, Interrupt, NodeSource, Outcome, PolicyEngine, RunLimits};
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_etcd::EtcdLock;
 use runner_kubernetes::{KubernetesSettings, NodeReader};
 use runner_node::setup::trust::Trust;
+use runner_node::workflows::managed_cluster::ManagedCluster;
 use runner_policy::rehearsal::Stage;
 use runner_policy::set::Files;
 use runner_report::Printer;
 use runner_telemetry::WatchMetrics;
 use runner_tls::pki;
-use runner_watch::{Connection, Host, Overload, Policy, Rehearsal, Run, Wanted, WatchEvent, WatchSettings, watch};
+use runner_watch::{Connection, Host, Overload, Policy, Rehearsal, Run, Task, Wanted, WatchEvent, WatchSettings, watch};
 use tokio::time::sleep;
 
 use super::Args;
@@ -26,7 +27,6 @@ use super::health::{Health, State};
 use crate::cli::args::store::progress;
 use crate::cli::invocation::context::Context;
 use crate::cli::wiring::policy_status::describe_repairs;
-use crate::cli::wiring::promotions::Promotions;
 
 /// How often a cluster is searched for that cannot be found.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -37,7 +37,7 @@ static REHEARSAL_TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(()
 /// A cluster that is to be watched, and its first policy.
 pub(super) struct Watched {
     pub(super) host: ClusterHost,
-    policy: Policy<Promotions>,
+    policy: Policy<ManagedCluster>,
 }
 
 pub(super) struct ClusterHost {
@@ -53,18 +53,18 @@ impl Watched {
     pub(super) fn new(args: &Args, entry: Option<&ClusterEntry>, context: Context) -> Result<Self, Failure> {
         let mut promotion = args.promotion.clone();
         promotion.watch = Some(args.to_flags(entry.is_some_and(|entry| entry.policy.is_some())));
-        let promotions = match entry {
+        let cluster = match entry {
             Some(entry) => promotion.prepare_entry(entry, &context)?,
             None => promotion.prepare(&context)?,
         };
         let host = ClusterHost {
-            trust: promotions.trust.clone(),
-            kubernetes: promotions.kubernetes.clone(),
+            trust: cluster.trust.clone(),
+            kubernetes: cluster.kubernetes.clone(),
             health: Arc::new(Health::new(context.printer.cluster)),
             metrics: context.telemetry.watch.clone().expect("the command creates them first"),
             context,
         };
-        let policy = describe_policy(promotions)?;
+        let policy = describe_policy(cluster)?;
         host.report(WatchEvent::WantedVoters(policy.settings.wanted.voters));
         Ok(Self { host, policy })
     }
@@ -90,12 +90,12 @@ impl ClusterHost {
 
     /// Finds the cluster and creates its client. Waits for an API server that is away. For a cluster of a list it also
     /// waits for usable certificates: one that has expired must not keep the watcher from all the other clusters.
-    async fn find(&self, promotions: &mut Promotions) -> Result<Connection, Failure> {
+    async fn find(&self, cluster: &mut ManagedCluster) -> Result<Connection, Failure> {
         let mut told = None;
         loop {
             // The client comes first, so that the metrics show an expired certificate in any case.
             let connection = self.connect();
-            let mut problem = match promotions.find().await.and(connection) {
+            let mut problem = match cluster.find().await.and(connection) {
                 Err(failure) if failure.outcome == Outcome::Unreachable || self.get_name().is_some() => failure.problem,
                 found => return found,
             };
@@ -114,7 +114,7 @@ impl ClusterHost {
 }
 
 impl Host for ClusterHost {
-    type Rules = Promotions;
+    type Rules = ManagedCluster;
 
     fn get_name(&self) -> Option<&str> {
         self.context.printer.cluster
@@ -154,10 +154,10 @@ impl Host for ClusterHost {
 
     async fn refresh_policy(
         &self,
-        before: &Promotions,
+        before: &ManagedCluster,
         stored: &[StoredEntry],
         is_forced: bool,
-    ) -> Result<Option<Policy<Promotions>>, Failure> {
+    ) -> Result<Option<Policy<ManagedCluster>>, Failure> {
         let files = if is_forced { Files::Read } else { Files::ReadIfChanged };
         let Some(today) = Box::pin(before.refresh(stored, files, &progress(&self.context))).await? else { return Ok(None) };
         if today.policies.sources.own.policies != before.policies.sources.own.policies {
@@ -167,35 +167,35 @@ impl Host for ClusterHost {
         describe_policy(today).map(Some)
     }
 
-    fn new_plan(&self, promotions: &Promotions) -> JoinPlan {
-        promotions.new_plan()
+    fn get_limits(&self, cluster: &ManagedCluster) -> RunLimits {
+        cluster.get_limits()
     }
 
-    async fn execute(&self, promotions: &Promotions, run: Run) -> Result<Outcome, Failure> {
-        let Run { plan, learner_version, consent, interrupt } = run;
+    async fn execute(&self, cluster: &ManagedCluster, run: Run) -> Result<Outcome, Failure> {
+        let Run { plan, task, interrupt } = run;
         let execute = async {
-            let Some(consent) = consent else { return promotions.remove(plan, || interrupt, &self.context).await };
-            let begins = |services: &mut Services| {
-                services.platform = Some(consent);
-                interrupt
-            };
-            promotions.promote(plan, learner_version, begins, &self.context).await
+            match task {
+                Task::Promote(promotion, consent) => {
+                    cluster.promote(&plan, promotion, Some(consent), || interrupt, &self.context).await
+                }
+                Task::Remove(removal) => cluster.remove(&plan, removal, || interrupt, &self.context).await,
+            }
         };
         let ended = self.health.during(execute).await;
-        promotions.state.prune_watcher_runs();
+        cluster.state.prune_watcher_runs();
         ended
     }
 
-    fn load_notifiers(&self, promotions: &Promotions, occasion: Occasion) -> Result<Arc<dyn PolicyEngine>, Problem> {
-        let site = promotions.open_site(promotions.endpoints.clone());
-        let loaded = site.and_then(|site| promotions.policies.load_notifiers(occasion, site, &self.context.defaults));
+    fn load_notifiers(&self, cluster: &ManagedCluster, occasion: Occasion) -> Result<Arc<dyn PolicyEngine>, Problem> {
+        let site = cluster.open_site(cluster.endpoints.clone());
+        let loaded = site.and_then(|site| cluster.policies.load_notifiers(occasion, site, &self.context.defaults));
         Ok(Arc::new(loaded.map_err(|failure| failure.problem)?))
     }
 
-    async fn rehearse(&self, promotions: &Promotions, client: &dyn Cluster, view: &View, keys: &PolicyKeys) -> Rehearsal {
+    async fn rehearse(&self, cluster: &ManagedCluster, client: &dyn Cluster, view: &View, keys: &PolicyKeys) -> Rehearsal {
         let _turn = REHEARSAL_TURN.lock().await;
-        let stage = Stage { client, view, keys, set: &promotions.policies, is_quick: false, at: None };
-        let rehearsal = stage.rehearse(|| promotions.open_site(view.endpoints()), &self.context.defaults).await;
+        let stage = Stage { client, view, keys, set: &cluster.policies, is_quick: false, at: None };
+        let rehearsal = stage.rehearse(|| cluster.open_site(view.endpoints()), &self.context.defaults).await;
 
         let answer = |initiator| Some((initiator, rehearsal.is_allowed(initiator)?));
         let refusals = describe_repairs(&rehearsal).into_iter().filter(|(_, is_refused)| *is_refused).map(|(text, _)| text);
@@ -209,9 +209,9 @@ impl Host for ClusterHost {
 }
 
 /// Returns the policy as the watcher needs it. Fails if this cluster's watcher cannot work under that policy.
-fn describe_policy(promotions: Promotions) -> Result<Policy<Promotions>, Failure> {
-    let set = &promotions.policies;
-    set.check_watchable(promotions.kubernetes.is_some())?;
+fn describe_policy(cluster: ManagedCluster) -> Result<Policy<ManagedCluster>, Failure> {
+    let set = &cluster.policies;
+    set.check_watchable(cluster.kubernetes.is_some())?;
     let watch = set.watch.clone();
     let wanted = Wanted {
         members: watch.members,
@@ -229,7 +229,7 @@ fn describe_policy(promotions: Promotions) -> Result<Policy<Promotions>, Failure
         own: set.sources.own.policies.clone(),
         stored: set.of_cluster.policies.clone(),
         unusable: set.unusable.clone(),
-        has_own_rules: promotions.has_policy(),
-        rules: promotions,
+        has_own_rules: cluster.has_policy(),
+        rules: cluster,
     })
 }

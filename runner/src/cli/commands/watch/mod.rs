@@ -10,10 +10,10 @@ use runner_policy::effective::WatchFlags;
 use runner_telemetry::WatchMetrics;
 
 use self::cluster::Watched;
+use crate::cli::args::change::ChangeArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::invocation::signals;
-use crate::cli::wiring::promotions::PromotionArgs;
 
 mod cluster;
 mod health;
@@ -62,7 +62,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "IP:PORT")]
     health_address: Option<SocketAddr>,
     #[command(flatten)]
-    promotion: PromotionArgs,
+    promotion: ChangeArgs,
 }
 
 const EXAMPLES: &str = "\

@@ -4,9 +4,12 @@ use crate::Problem;
 use crate::cluster::{Member, View};
 use crate::pipeline::Finding;
 use crate::pipeline::adoption::Adoption;
-use crate::pipeline::plan::workflow::{Replacement, Workflow};
+use crate::pipeline::plan::workflow::Workflow;
 use crate::pipeline::run::Run;
 use crate::runner;
+
+/// The default of etcd's `--max-learners`.
+const DEFAULT_MAX_LEARNERS: usize = 1;
 
 /// Returns the refusal, if the old member is gone already, the new one is a voter already, or etcd
 /// has no room for the new one.
@@ -18,13 +21,13 @@ pub(in crate::pipeline) fn check(run: &Run, view: &View, adoption: &Adoption) ->
     }
 
     let (code, problem) = match (&run.workflow, adoption) {
-        (Workflow::Promote { .. }, Adoption::Voter(_)) => ("learner-is-a-voter", describe_promoted_learner(run)),
+        (Workflow::Promote(_), Adoption::Voter(_)) => ("learner-is-a-voter", describe_promoted_learner(run)),
         (_, Adoption::Voter(_)) => {
             let text = "this node's member is a voter already: the cluster would lose a voter and get no other";
             ("node-is-a-voter", Problem::new(text).hint("run the command on the node that is to join"))
         }
         _ if view.get(old.id).is_none() => ("replaced-member-gone", describe_missing_member(run, old)),
-        (Workflow::Join { replaces: Some(Replacement::First(_)), .. }, _) => {
+        (Workflow::Join(_), _) if run.workflow.leaves_first().is_some() => {
             ("learner-slot-taken", find_taken_slot(run, view, old)?)
         }
         _ => return None,
@@ -39,7 +42,10 @@ pub(in crate::pipeline) fn find_taken_slot(run: &Run, view: &View, old: &Member)
     let is_other_learner = |m: &Member| m.learner && m.id != old.id && !m.has_peer_urls(&run.plan.peer_urls);
     let learners: Vec<_> = view.members.iter().filter(|seen| is_other_learner(&seen.member)).collect();
     // etcd does not report its limit, but a new member starts only if its own limit has room.
-    let limit = run.services.launcher.max_learners();
+    let limit = match &run.launcher {
+        Some(launcher) => launcher.max_learners(),
+        None => DEFAULT_MAX_LEARNERS,
+    };
     let learner = learners.iter().max_by_key(|seen| seen.healthy()).filter(|_| learners.len() >= limit)?;
 
     let label = learner.member.label();
@@ -66,7 +72,7 @@ pub(in crate::pipeline) fn describe_promoted_learner(run: &Run) -> Problem {
 /// Says that the member which was to leave was removed by somebody else.
 pub(in crate::pipeline) fn describe_missing_member(run: &Run, member: &Member) -> Problem {
     Problem::new(format!("somebody else has removed {} already", member.label())).hint(match run.workflow {
-        Workflow::Promote { .. } => "if the cluster still needs a voter, promote the learner without --replace".to_owned(),
+        Workflow::Promote(_) => "if the cluster still needs a voter, promote the learner without --replace".to_owned(),
         _ => format!("if the cluster still needs a voter, {} adds this node beside the other members", runner!("join")),
     })
 }

@@ -1,7 +1,6 @@
 //! Decides what a repeated join of a node makes of that node's earlier run.
 
-use super::Replaced;
-use super::workflow::{Role, Workflow};
+use super::workflow::{Replaced, Role};
 use crate::cluster::{Member, View};
 use crate::pipeline::{Failure, JournalState};
 use crate::runner;
@@ -26,13 +25,16 @@ pub enum RepeatedReplacement {
 ///
 /// Fails if it does something else, and names the flag with which it goes on.
 pub fn check_continuation(earlier: &JournalState, role: Role, replaces: Option<&str>) -> Result<(), Failure> {
-    let Some((plan, _)) = earlier.begun.as_ref().filter(|_| earlier.unfinished()) else { return Ok(()) };
-    let workflow = Workflow::parse(plan)?;
-    let (does, flag) = match (replaces, workflow.leaving_member()) {
+    let join = match &earlier.begun {
+        Some(begun) if earlier.unfinished() => &begun.join,
+        _ => return Ok(()),
+    };
+    let leaving = join.replaces.as_ref().map(|replaced| &replaced.member);
+    let (does, flag) = match (replaces, leaving) {
         (Some(old), Some(member)) if is_named(member, old) => return Ok(()),
         (_, Some(member)) => (format!("replaces {}", member.label()), format!("with --replace {}", member.id)),
         (Some(_), None) => ("replaces no member".to_owned(), "without --replace".to_owned()),
-        (None, None) if role == Role::Standby && workflow.is_join_as(Role::Voter) => {
+        (None, None) if role == Role::Standby && join.role == Role::Voter => {
             ("gives the member a vote".to_owned(), "without --standby".to_owned())
         }
         (None, None) => return Ok(()),
@@ -43,7 +45,7 @@ pub fn check_continuation(earlier: &JournalState, role: Role, replaces: Option<&
 
 /// Decides how the replacement of the member with this name or id goes on.
 pub fn continue_replacement(earlier: &JournalState, view: &View, old: &str) -> RepeatedReplacement {
-    let replaced = earlier.begun.as_ref().and_then(|(plan, _)| plan.replaces.clone());
+    let replaced = earlier.begun.as_ref().and_then(|begun| begun.join.replaces.clone());
     let is_gone = |replaced: &Replaced| view.get(replaced.member.id).is_none();
     if earlier.unfinished() {
         // What is done already is not checked again.

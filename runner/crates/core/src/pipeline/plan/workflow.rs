@@ -1,55 +1,66 @@
-//! Translates between a [`JoinPlan`] and the operation that it stands for.
-//!
-//! Journals and the public API have one flat type for all operations, in which the meaning of
-//! `replaces` and `most_voters` depends on `purpose`. Only this file knows that encoding.
+//! The operations on a cluster's members.
 
-use super::{JoinPlan, Purpose, Replaced};
 use crate::change::{ChangeKind, InitiatorKind};
 use crate::cluster::{Member, MemberView};
-use crate::pipeline::Failure;
 
-/// The operation that a plan asks for.
+/// What a run does with the member in its plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Workflow {
-    /// Adds this node's member.
-    Join {
-        /// What the member is to become.
-        role: Role,
-        /// The member whose place it takes.
-        replaces: Option<Replacement>,
-    },
-    /// Gives a vote to a learner that runs already, on any machine.
-    Promote {
-        /// The voter whose place it takes.
-        replaces: Option<Replacement>,
-        /// Who asks for it.
-        initiator: Initiator,
-    },
-    /// Removes a member, and adds none.
-    Remove {
-        /// The member, as it was when it was chosen.
-        member: Member,
-        /// What must still hold at the removal.
-        condition: RemovalCondition,
-    },
+    /// Adds the member.
+    Join(Join),
+    /// Gives the member a vote.
+    Promote(Promotion),
+    /// Removes the member.
+    Remove(Removal),
+}
+
+/// The addition of a new member. The default is one more voter.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Join {
+    /// What the member is to become.
+    pub role: Role,
+    /// The member whose place it takes.
+    pub replaces: Option<Replaced>,
+}
+
+/// The promotion of a learner that runs already, on any machine. It is never added, started or stopped.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Promotion {
+    /// The learner's version of etcd, if the learner has reported it.
+    pub learner_version: Option<String>,
+    /// A voter that is down, and leaves right before the learner gets its vote.
+    pub lost_voter: Option<Member>,
+    /// Who asks for it.
+    pub initiator: Initiator,
+}
+
+/// The removal of a member without a successor.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Removal {
+    /// The member, as it was when it was chosen.
+    pub member: Member,
+    /// What must still hold at the removal.
+    pub condition: RemovalCondition,
 }
 
 /// What a new member is to become.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Role {
     /// A voter.
+    #[default]
     Voter,
     /// A learner that keeps up until somebody promotes it.
     Standby,
 }
 
-/// A member that leaves for the run's member, and when.
+/// A member that a new one replaces.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Replacement {
-    /// It is down or a learner, and leaves right before its successor is added or promoted.
-    First(Member),
-    /// It works, and leaves once its successor is a verified voter.
-    Last(Member),
+pub struct Replaced {
+    /// The member, as the operator saw it.
+    pub member: Member,
+    /// Whether it leaves before the new member is added, because it is down or a learner. Otherwise it leaves once the new
+    /// member is a verified voter.
+    pub first: bool,
 }
 
 /// Who asks for a promotion.
@@ -76,89 +87,84 @@ pub enum RemovalCondition {
 }
 
 impl Workflow {
-    /// Reads the operation from a plan.
-    ///
-    /// # Errors
-    ///
-    /// Fails for a removal that names no member.
-    pub fn parse(plan: &JoinPlan) -> Result<Self, Failure> {
-        let replaces = plan.replaces.clone().map(|Replaced { member, first }| match first {
-            true => Replacement::First(member),
-            false => Replacement::Last(member),
-        });
-        let initiator = plan.most_voters.map_or(Initiator::Operator, |max_voters| Initiator::Watcher { max_voters });
-
-        Ok(match (plan.purpose, replaces) {
-            (Purpose::Voter, replaces) => Self::Join { role: Role::Voter, replaces },
-            (Purpose::Standby, replaces) => Self::Join { role: Role::Standby, replaces },
-            (Purpose::Promotion, replaces) => Self::Promote { replaces, initiator },
-            (Purpose::Removal, Some(Replacement::Last(member))) => {
-                Self::Remove { member, condition: RemovalCondition::Always }
-            }
-            (Purpose::Removal, Some(Replacement::First(member))) => {
-                Self::Remove { member, condition: RemovalCondition::StillDown }
-            }
-            (Purpose::Eviction, Some(Replacement::First(member) | Replacement::Last(member))) => {
-                Self::Remove { member, condition: RemovalCondition::StillAbsent }
-            }
-            (Purpose::Removal | Purpose::Eviction, None) => return Err(Failure::bad_input("no member was chosen")),
-        })
-    }
-
     /// Whether this is the join of a member in this role.
-    pub(crate) fn is_join_as(&self, wanted: Role) -> bool {
-        matches!(self, Self::Join { role, .. } if *role == wanted)
+    pub(crate) fn is_join_as(&self, role: Role) -> bool {
+        matches!(self, Self::Join(join) if join.role == role)
     }
 
     /// Whether the run's member was a started learner before the run.
     pub(crate) fn is_promotion(&self) -> bool {
-        matches!(self, Self::Promote { .. })
+        matches!(self, Self::Promote(_))
+    }
+
+    /// Whether another member leaves for the run's member.
+    pub(crate) fn is_replacement(&self) -> bool {
+        self.adds_member() && self.leaving_member().is_some()
     }
 
     /// Returns what policies call this operation.
     pub fn change_kind(&self) -> ChangeKind {
         match self {
-            Self::Join { replaces: Some(_), .. } | Self::Promote { replaces: Some(_), .. } => ChangeKind::Replace,
-            Self::Join { .. } => ChangeKind::Join,
-            Self::Promote { .. } => ChangeKind::Promote,
-            Self::Remove { .. } => ChangeKind::Remove,
+            _ if self.is_replacement() => ChangeKind::Replace,
+            Self::Join(_) => ChangeKind::Join,
+            Self::Promote(_) => ChangeKind::Promote,
+            Self::Remove(_) => ChangeKind::Remove,
         }
     }
 
     pub(crate) fn initiator_kind(&self) -> InitiatorKind {
         match self {
-            Self::Promote { initiator: Initiator::Watcher { .. }, .. }
-            | Self::Remove { condition: RemovalCondition::StillAbsent, .. } => InitiatorKind::Watcher,
+            Self::Promote(Promotion { initiator: Initiator::Watcher { .. }, .. })
+            | Self::Remove(Removal { condition: RemovalCondition::StillAbsent, .. }) => InitiatorKind::Watcher,
             _ => InitiatorKind::Operator,
         }
     }
 
     /// Whether a member joins or is promoted.
     pub(crate) fn adds_member(&self) -> bool {
-        !matches!(self, Self::Remove { .. })
+        !matches!(self, Self::Remove(_))
+    }
+
+    /// Returns the member that is gone if the run succeeds.
+    pub fn leaving_member(&self) -> Option<&Member> {
+        match self {
+            Self::Join(join) => join.replaces.as_ref().map(|replaced| &replaced.member),
+            Self::Promote(promotion) => promotion.lost_voter.as_ref(),
+            Self::Remove(removal) => Some(&removal.member),
+        }
     }
 
     /// Whether the member that leaves was chosen as down, or is a learner that makes way.
     pub(crate) fn is_leaving_as_down(&self) -> bool {
         match self {
-            Self::Remove { condition, .. } => *condition != RemovalCondition::Always,
-            _ => matches!(self.replacement(), Some(Replacement::First(_))),
+            Self::Remove(removal) => removal.condition != RemovalCondition::Always,
+            Self::Join(_) | Self::Promote(_) => self.leaves_first().is_some(),
         }
     }
 
-    pub(crate) fn replacement(&self) -> Option<&Replacement> {
+    /// Returns the member that leaves right before its successor is added or promoted.
+    pub(crate) fn leaves_first(&self) -> Option<&Member> {
         match self {
-            Self::Join { replaces, .. } | Self::Promote { replaces, .. } => replaces.as_ref(),
-            Self::Remove { .. } => None,
+            Self::Join(Join { replaces: Some(Replaced { member, first: true }), .. }) => Some(member),
+            Self::Promote(promotion) => promotion.lost_voter.as_ref(),
+            Self::Join(_) | Self::Remove(_) => None,
         }
     }
 
-    /// Returns the member that is gone if the run succeeds.
-    pub(crate) fn leaving_member(&self) -> Option<&Member> {
+    /// Returns the member that leaves once its successor is a verified voter.
+    pub(crate) fn leaves_last(&self) -> Option<&Member> {
         match self {
-            Self::Remove { member, .. } => Some(member),
-            _ => self.replacement().map(|(Replacement::First(member) | Replacement::Last(member))| member),
+            Self::Join(Join { replaces: Some(Replaced { member, first: false }), .. }) => Some(member),
+            Self::Join(_) | Self::Promote(_) | Self::Remove(_) => None,
         }
+    }
+}
+
+impl Promotion {
+    /// Describes the promotion of this learner, in the place of a voter that is down if one is given.
+    pub fn new(learner: &MemberView, lost_voter: Option<Member>, initiator: Initiator) -> Self {
+        let learner_version = learner.status.as_ref().ok().map(|status| status.version.clone());
+        Self { learner_version, lost_voter, initiator }
     }
 }
 
@@ -169,44 +175,4 @@ impl Initiator {
             Self::Watcher { max_voters } => Some(max_voters),
         }
     }
-}
-
-/// Plans the join of a member that stays a learner, from the plan of a voter's join.
-pub fn plan_standby(base: JoinPlan) -> JoinPlan {
-    JoinPlan { purpose: Purpose::Standby, ..base }
-}
-
-/// Plans the promotion of a learner, in the place of a voter that is down if one is given. `base`
-/// has the run's id, the endpoints and the limits.
-pub fn plan_promotion(base: JoinPlan, learner: &MemberView, lost_voter: Option<Member>, initiator: Initiator) -> JoinPlan {
-    // The URL that answers comes first: others may lead to this machine.
-    let mut client_urls = learner.member.client_urls.clone();
-    client_urls.sort_by_key(|url| Some(url) != learner.endpoint.as_ref());
-
-    JoinPlan {
-        name: choose_run_name(&learner.member),
-        peer_urls: learner.member.peer_urls.clone(),
-        client_urls,
-        purpose: Purpose::Promotion,
-        most_voters: initiator.max_voters(),
-        replaces: lost_voter.map(|member| Replaced { member, first: true }),
-        ..base
-    }
-}
-
-/// Plans the removal of a member. `base` has the run's id, the endpoints and the limits, and this
-/// node's peer URLs if the node is cleaned up afterwards.
-pub fn plan_removal(base: JoinPlan, member: Member, condition: RemovalCondition) -> JoinPlan {
-    let (purpose, first) = match condition {
-        RemovalCondition::Always => (Purpose::Removal, false),
-        RemovalCondition::StillDown => (Purpose::Removal, true),
-        RemovalCondition::StillAbsent => (Purpose::Eviction, true),
-    };
-    JoinPlan { name: choose_run_name(&member), purpose, replaces: Some(Replaced { member, first }), ..base }
-}
-
-/// Returns what a run calls its member: the id if it has no name, or one that cannot be shown as
-/// it is.
-fn choose_run_name(member: &Member) -> String {
-    if member.label() == member.name { member.name.clone() } else { member.id.to_string() }
 }

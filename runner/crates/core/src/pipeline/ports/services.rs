@@ -1,4 +1,4 @@
-//! The services that a run uses: the cluster, the launcher, the plugins and the receiver of events.
+//! The services that a run uses: the cluster, the plugins and the receiver of events.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -6,15 +6,13 @@ use std::sync::atomic::AtomicUsize;
 
 use crate::cluster::Cluster;
 use crate::event::{Event, EventSink};
-use crate::pipeline::{Backups, JoinLock, Launcher, Platform, PolicyEngine};
+use crate::pipeline::{Backups, JoinLock, Platform, PolicyEngine};
 
-/// Everything outside the pipeline that a run uses.
+/// What every run uses outside the pipeline. Only a join also has a launcher.
 #[derive(Clone)]
 pub struct Services {
-    /// The cluster to join.
+    /// The cluster whose members change.
     pub cluster: Arc<dyn Cluster>,
-    /// The launcher that starts the member on this node.
-    pub launcher: Arc<dyn Launcher>,
     /// Where the database is backed up before the members change. `None` if no backup is wanted.
     pub backups: Option<Arc<dyn Backups>>,
     /// The lock that lets only one run join at a time.

@@ -81,7 +81,7 @@ impl Action for AddLearner {
                 backoff.renew();
                 continue;
             }
-            let data_dir = run.services.launcher.data_dir().await.map_err(Failure::launch)?;
+            let data_dir = run.read_data_dir().await?;
             let was_there = |id| list.get(id).is_some();
             let (before, data_dir) = (list.clone(), data_dir);
             // The number of these records shows whether an add had no answer, so the next add needs a record of its
@@ -267,7 +267,7 @@ fn find_own_member(run: &mut Run, list: &MemberList) -> Result<Option<String>, F
 
 /// Records that the run works on a member that it has not added, and so must never remove.
 async fn adopt(run: &mut Run, list: &MemberList, id: MemberId) -> Result<(), Failure> {
-    let data_dir = run.services.launcher.data_dir().await.map_err(Failure::launch)?;
+    let data_dir = run.read_data_dir().await?;
     run.record(Record::AddIntended { before: list.clone(), data_dir })?;
     run.record(Record::Adopted { id })
 }

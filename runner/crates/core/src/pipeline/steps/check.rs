@@ -8,7 +8,7 @@ use async_trait::async_trait;
 
 use super::{plugin_checks, policy};
 use crate::change::Notice;
-use crate::cluster::View;
+use crate::cluster::{Member, View};
 use crate::decision::find_refusal;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
@@ -19,7 +19,7 @@ use crate::pipeline::forced::find_forced;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::{
-    Failure, Finding, backup, checks, data_source, departure, findings, notices, peer_ports, redundant, versions,
+    Failure, Finding, Launcher, backup, checks, data_source, departure, findings, notices, peer_ports, redundant, versions,
 };
 use crate::terms::{Outcome, Severity, Step};
 
@@ -57,10 +57,11 @@ impl Action for Check {
         // The input is checked first: without it the run could not go on, whatever the state of the cluster.
         let mut version = None;
         if self.0 == CheckFor::Member {
-            let ready = run.services.launcher.preflight().await;
-            ready.map_err(|e| e.into_failure(Outcome::CheckRefused))?;
+            if let Some(launcher) = &run.launcher {
+                launcher.preflight().await.map_err(|problem| problem.into_failure(Outcome::CheckRefused))?;
+            }
             backup::preflight(run, &view).await?;
-            version = run.services.launcher.version();
+            version = run.member_version();
         }
         let is_redundant = redundant::is_redundant(run, &whole).await?;
         run.checks.is_redundant = is_redundant;
@@ -129,36 +130,42 @@ pub(super) async fn again(run: &mut Run) -> Result<(), Failure> {
 async fn judge(run: &Run, view: &View, whole: &View) -> Result<Vec<Finding>, Failure> {
     let list = view.list();
     let adoption = run.adoption(&whole.list()).await?;
-    let version = run.services.launcher.version();
+    let version = run.member_version();
     // A member that is only promoted is known from the beginning, and one that votes already is nobody new.
     let voter = matches!(adoption, Adoption::Voter(_));
     let known = || adoption.member().filter(|_| voter || run.workflow.is_promotion());
     let ours = run.ours(&list).or_else(known);
-    if !run.journal.state().start_intended && list.by_peer_urls(&run.plan.peer_urls).is_none_or(|member| !member.started()) {
-        let checked = run.services.launcher.check_former_member(adoption.member()).await;
+    let launcher = run.launcher.as_deref();
+    let has_started = list.by_peer_urls(&run.plan.peer_urls).is_some_and(Member::started);
+    if let Some(launcher) = launcher
+        && !run.journal.state().start_intended
+        && !has_started
+    {
+        let checked = launcher.check_former_member(adoption.member()).await;
         checked.map_err(|problem| problem.into_failure(Outcome::CheckRefused))?;
     }
     // A member that has its data needs no room for it.
-    let room = match adoption {
-        Adoption::Fresh => run.services.launcher.free_space().await,
+    let room = match (&adoption, launcher) {
+        (Adoption::Fresh, Some(launcher)) => launcher.free_space().await,
         _ => None,
     };
     let joiner = checks::Joiner {
         ours,
         version: version.as_deref(),
-        quota: run.services.launcher.quota(),
+        quota: launcher.and_then(Launcher::quota),
         room,
         only_checked: run.checks.is_dry_run,
     };
-    let mut findings = checks::built_in(view, &run.plan, &adoption, joiner);
+    let mut findings = checks::built_in(view, &run.plan, &run.workflow, &adoption, joiner);
     let cluster = &*run.services.cluster;
     let check_newcomer = async {
         if matches!(adoption, Adoption::Fresh | Adoption::Adopt(_)) {
             versions::check_downgrade(cluster, view, &mut findings).await;
-            let others: Vec<_> =
-                list.members.iter().filter(|member| Some(member.id) != adoption.member()).cloned().collect();
-            findings
-                .extend(run.services.launcher.check_new_member(&run.plan.peer_urls, &run.plan.client_urls, &others).await);
+            if let Some(launcher) = launcher {
+                let others: Vec<_> =
+                    list.members.iter().filter(|member| Some(member.id) != adoption.member()).cloned().collect();
+                findings.extend(launcher.check_new_member(&run.plan.peer_urls, &run.plan.client_urls, &others).await);
+            }
         }
     };
     let ((), forced, closed_ports) =

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use crate::clock;
 use crate::cluster::{Class, ClusterError, MemberId, MemberMetrics, MemberStatus, Reason, Result as ClusterResult};
-use crate::pipeline::Sample;
 use crate::pipeline::run::Run;
+use crate::pipeline::{Launcher, Sample};
 
 /// The size of the database that etcd creates at its first start: bbolt's `AllocSize`, and a few pages.
 const EMPTY_DATABASE_BYTES: u64 = (16 << 20) + (64 << 10);
@@ -43,8 +43,13 @@ pub(super) async fn look(run: &mut Run, id: MemberId) -> ClusterResult<Seen> {
     let cluster = Arc::clone(&run.services.cluster);
     let url = run.plan.client_urls.first().cloned().unwrap_or_default();
     let mut own = std::mem::take(&mut run.member.own_status);
-    let (leader, candidate, data_size) =
-        tokio::join!(cluster.status(&endpoint), own.ask(&cluster, &url), run.services.launcher.data_size());
+    let read_data_size = async {
+        match &run.launcher {
+            Some(launcher) => launcher.data_size().await,
+            None => 0,
+        }
+    };
+    let (leader, candidate, data_size) = tokio::join!(cluster.status(&endpoint), own.ask(&cluster, &url), read_data_size);
     run.member.own_status = own;
     let leader = run.noted(leader)?;
     if leader.leader != Some(leader.member_id) {
@@ -57,7 +62,7 @@ pub(super) async fn look(run: &mut Run, id: MemberId) -> ClusterResult<Seen> {
         None => true,
     };
     let candidate = candidate.and_then(Result::ok).filter(|c| c.member_id == id);
-    let metrics = match (&candidate, run.services.launcher.metrics_url()) {
+    let metrics = match (&candidate, run.launcher.as_deref().and_then(Launcher::metrics_url)) {
         (None, Some(url)) => cluster.metrics(&url).await.ok(),
         _ => None,
     };

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::look::Seen;
-use crate::pipeline::JoinPlan;
+use crate::pipeline::RunPlan;
 
 /// The lowest rate at which etcd loads its database, in bytes per second: a fifth of what was measured for 1 GB in
 /// 1 KiB values on two busy cores, including the comparison with other members.
@@ -77,7 +77,7 @@ impl Patience {
     }
 
     /// Returns why the run waits no longer, or `None` if it does. `election` is the learner's election timeout.
-    pub(super) fn over(&mut self, seen: &Seen, plan: &JoinPlan, election: Duration) -> Option<String> {
+    pub(super) fn over(&mut self, seen: &Seen, plan: &RunPlan, election: Duration) -> Option<String> {
         let signs = Signs {
             applied: seen.sample.applied_index,
             received: seen.metrics.received_bytes.unwrap_or(0) / SOME,

@@ -87,7 +87,7 @@ fn describe_question(run: &Run, view: &View) -> (Arc<View>, Newcomer) {
     view.members.retain(|seen| Some(seen.member.id) != added || (seen.member.voter() && !is_hidden_voter));
 
     let newcomer = match run.workflow.adds_member() {
-        true => run.plan.newcomer(run.services.launcher.version().filter(|_| !run.checks.is_for_worker)),
+        true => run.plan.newcomer(run.member_version()),
         false => Newcomer { name: String::new(), peer_urls: Vec::new(), client_urls: Vec::new(), version: None },
     };
     (Arc::new(view), newcomer)

@@ -21,7 +21,7 @@ use crate::pipeline::backoff::observed;
 use crate::pipeline::checks::replacement::{describe_missing_member, describe_promoted_learner, find_taken_slot};
 use crate::pipeline::journal::Record;
 use crate::pipeline::liveness::{surely_takes_part, takes_part};
-use crate::pipeline::plan::workflow::{Initiator, Replacement};
+use crate::pipeline::plan::workflow::Initiator;
 use crate::pipeline::removal::{Removal, While, makes_way, under_lock};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
@@ -49,7 +49,7 @@ impl Action for ReplaceBeforeAdd {
     }
 
     fn is_wanted(&self, run: &Run) -> bool {
-        matches!(run.workflow.replacement(), Some(Replacement::First(_))) && run.journal.state().before.is_none()
+        run.workflow.leaves_first().is_some() && run.journal.state().before.is_none()
     }
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {

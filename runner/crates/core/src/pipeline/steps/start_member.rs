@@ -15,21 +15,22 @@ use crate::pipeline::backoff::Backoff;
 use crate::pipeline::journal::Record;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
-use crate::pipeline::{DataDir, Discard, Failure, Guarded, MemberSpec, Running};
+use crate::pipeline::{DataDir, Discard, Failure, Guarded, Launcher, MemberSpec, Running};
 use crate::runner;
 use crate::serving::choose_retry_delay;
 use crate::terms::{Outcome, Step};
 
 /// Starts the member; the undo stops it and removes what it wrote.
-pub(in crate::pipeline) struct StartMember;
+pub(in crate::pipeline) struct StartMember<'a>(pub(in crate::pipeline) &'a dyn Launcher);
 
 #[async_trait]
-impl Action for StartMember {
+impl Action for StartMember<'_> {
     fn name(&self) -> Step {
         Step::StartMember
     }
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
+        let launcher = self.0;
         let mut backoff = Backoff::new(self.name(), run.plan.timeouts.start);
         let (mut handed_over, mut again, mut waits_for) = (false, false, "etcd has not started yet");
         let url = run.plan.client_urls.first().cloned().unwrap_or_default();
@@ -37,9 +38,8 @@ impl Action for StartMember {
         let serves = tokio::spawn(serves(Arc::clone(&run.services.cluster), url));
         let mut serves = AbortOnDropHandle::new(serves).map(drop).fuse();
         // If the member ran before this run, whatever started it then must start it now.
-        let others_start = run.journal.state().was_running
-            && !run.services.launcher.is_orphaned().await
-            && run.services.launcher.running().await != Running::Unknown;
+        let others_start =
+            run.journal.state().was_running && !launcher.is_orphaned().await && launcher.running().await != Running::Unknown;
         loop {
             run.check_interrupt()?;
             let list = match run.member_list().await {
@@ -51,23 +51,23 @@ impl Action for StartMember {
             };
             let member = ours(run, &list)?;
             if !handed_over {
-                its_own_data(run, &list).await?;
+                its_own_data(run, launcher, &list).await?;
                 // The list must be the one that etcd sees at its start, or it refuses with `member count is unequal`.
                 let spec = run.member_spec(&list, member.id);
-                let running = ran_before(run).await;
+                let running = ran_before(run, launcher).await;
                 run.record(Record::StartIntended { running })?;
                 if !others_start {
                     run.member.is_first_start = !member.started();
-                    start(run, &spec).await?;
+                    start(run, launcher, &spec).await?;
                 }
                 handed_over = true;
             } else if again {
                 // With the current list, as at the first start. The data that it finds is what it left itself, which is
                 // an empty database.
                 let spec = run.member_spec(&list, member.id);
-                start(run, &spec).await?;
+                start(run, launcher, &spec).await?;
                 again = false;
-            } else if !others_start && let Running::No { log } = run.services.launcher.running().await {
+            } else if !others_start && let Running::No { log } = launcher.running().await {
                 // A member that ran before this run must be started by its owner, and this log may be from an earlier
                 // start by runner.
                 if run.journal.state().was_running || !came_too_early(&log) {
@@ -77,7 +77,7 @@ impl Action for StartMember {
                 waits_for =
                     "the cluster has just started and has not agreed on its version yet: the member is started again";
             }
-            if others_start && matches!(run.services.launcher.running().await, Running::No { .. }) {
+            if others_start && matches!(launcher.running().await, Running::No { .. }) {
                 // For example, the kubelet starts its pod again after a reboot. A second etcd would take away its ports
                 // and its data.
                 let waited = backoff
@@ -98,7 +98,7 @@ impl Action for StartMember {
             if let Err(mut failure) = backoff.wait_for(run, waits_for, &mut serves).await {
                 if failure.outcome == Outcome::TimedOut {
                     failure.hints.push("the member's log says what it is waiting for".to_owned());
-                    failure.hints.extend(run.services.launcher.where_to_look().await);
+                    failure.hints.extend(launcher.where_to_look().await);
                 }
                 return Err(failure);
             }
@@ -107,7 +107,7 @@ impl Action for StartMember {
 }
 
 #[async_trait]
-impl Reversible for StartMember {
+impl Reversible for StartMember<'_> {
     async fn undo(&self, run: &mut Run) -> Result<Option<String>, UndoError> {
         let state = run.journal.state();
         if !state.start_intended {
@@ -124,7 +124,7 @@ impl Reversible for StartMember {
             return Ok(Some("the member keeps running, as before".to_owned()));
         }
         let Some(whose) = run.identity() else { return Ok(None) };
-        let launcher = Arc::clone(&run.services.launcher);
+        let launcher = self.0;
         let stopped = run.unless_interrupted(launcher.stop(&whose)).await.map_err(|failure| failed(failure.problem))?;
         if let Guarded::NotOurs(theirs) = stopped.map_err(failed)? {
             return Ok(Some(leave(run, theirs)));
@@ -166,9 +166,9 @@ fn leave(run: &mut Run, theirs: String) -> String {
     text
 }
 
-async fn start(run: &mut Run, spec: &MemberSpec) -> Result<(), Failure> {
+async fn start(run: &mut Run, launcher: &dyn Launcher, spec: &MemberSpec) -> Result<(), Failure> {
     run.member.started_at = Some(Instant::now());
-    run.unless_interrupted(run.services.launcher.start(spec)).await?.map(drop).map_err(Failure::launch)
+    run.unless_interrupted(launcher.start(spec)).await?.map(drop).map_err(Failure::launch)
 }
 
 /// Returns once the member answers clients. It has published itself then (`publishV3`, server/etcdserver/server.go). One
@@ -182,11 +182,9 @@ async fn serves(cluster: Arc<dyn Cluster>, url: String) {
 
 /// Checks that the member finds no other member's data, because etcd starts from any data that is there. A member that
 /// has run before must find its own data: without its log it would break what it has promised to the other members.
-async fn its_own_data(run: &Run, list: &MemberList) -> Result<(), Failure> {
-    let dir = run.services.launcher.data_dir().await.map_err(Failure::launch)?;
-    if matches!(dir, DataDir::Foreign { .. } | DataDir::Incomplete { .. })
-        && run.services.launcher.running().await == Running::Yes
-    {
+async fn its_own_data(run: &Run, launcher: &dyn Launcher, list: &MemberList) -> Result<(), Failure> {
+    let dir = launcher.data_dir().await.map_err(Failure::launch)?;
+    if matches!(dir, DataDir::Foreign { .. } | DataDir::Incomplete { .. }) && launcher.running().await == Running::Yes {
         // An etcd that has just started has no log yet. For a running member, a start does nothing.
         return Ok(());
     }
@@ -198,11 +196,11 @@ async fn its_own_data(run: &Run, list: &MemberList) -> Result<(), Failure> {
 
 /// Whether the member was running before this run starts it. If that cannot be seen, a member that was taken over
 /// counts as running: the undo must not stop what its owner has started.
-async fn ran_before(run: &Run) -> bool {
+async fn ran_before(run: &Run, launcher: &dyn Launcher) -> bool {
     if run.journal.state().was_running {
         return true;
     }
-    match run.services.launcher.running().await {
+    match launcher.running().await {
         Running::Yes => true,
         Running::No { .. } => false,
         Running::Unknown => run.journal.state().adopted.is_some(),

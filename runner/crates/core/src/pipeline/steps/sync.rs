@@ -23,7 +23,7 @@ use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::quiet::{Quiet, Waits};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, Running};
+use crate::pipeline::{Failure, Launcher, Running};
 use crate::terms::{Outcome, SilentLearner, Step};
 
 /// Waits until the learner is ready for this role. There is nothing to undo.
@@ -261,6 +261,7 @@ impl Watch {
     /// request timeout. A large database is loaded no sooner than that, so its member is left alone. This is tried only
     /// once. A failed restart ends the run, because its stop may still take effect when the member has a vote.
     async fn wake(&mut self, run: &mut Run, seen: &Seen, id: MemberId) -> Result<(), Failure> {
+        let Some(launcher) = run.launcher.clone() else { return Ok(()) };
         let named = *self.named.get_or_insert(seen.sample.leader_index);
         let caught_up = seen.metrics.applied_index.is_some_and(|applied| applied >= named)
             && seen.metrics.snapshot_in_flight != Some(true)
@@ -273,11 +274,12 @@ impl Watch {
         // If it has seen that its name was applied, it is only slow.
         let only_slow = seen.metrics.proposals_pending == Some(0);
         let silent = seen.silent && caught_up && possible && !only_slow;
-        let Some(age) = (if silent { age(run).await } else { None }).filter(|age| pays_off(run, seen, *age)) else {
+        let age = if silent { age(run, &*launcher).await } else { None };
+        let Some(age) = age.filter(|age| pays_off(&*launcher, seen, *age)) else {
             self.closed = None;
             return Ok(());
         };
-        let (now, election) = (Instant::now(), run.services.launcher.election_timeout());
+        let (now, election) = (Instant::now(), launcher.election_timeout());
         let first = run.member.is_first_start && age < PUBLISHES_AGAIN;
         let overlooked = first && seen.metrics.proposals_pending.is_some();
         let grace = if overlooked { OVERLOOKED } else { GRACE.max(election / 4) };
@@ -292,7 +294,7 @@ impl Watch {
         }
         self.woken = true;
         let spec = run.member_spec(&list, id);
-        self.restarted = run.services.launcher.restart(&spec).await.map_err(|error| {
+        self.restarted = launcher.restart(&spec).await.map_err(|error| {
             Failure::launch(error)
                 .hint("runner could not restart the learner; to join without that restart, add --silent-learner wait")
         })?;
@@ -357,15 +359,17 @@ impl Watch {
     /// size.
     async fn check_stall(&mut self, run: &mut Run, seen: &Seen, reason: &str) -> Result<(), Failure> {
         if seen.candidate.is_none()
-            && let Running::No { log } = run.services.launcher.running().await
+            && let Running::No { log } = run.read_running().await
         {
             return Err(Failure::stopped(&log));
         }
-        let election = run.services.launcher.election_timeout();
+        let election = run.election_timeout();
         let Some(over) = self.patience.over(seen, &run.plan, election) else { return self.still_there(run).await };
         let mut failure = Failure::new(Outcome::TimedOut, format!("the learner does not catch up: {over}; {reason}"))
             .hint("look at the member's log, the network between it and the leader, and its disk");
-        failure.hints.extend(run.services.launcher.where_to_look().await);
+        if let Some(launcher) = &run.launcher {
+            failure.hints.extend(launcher.where_to_look().await);
+        }
         let state = run.journal.state();
         let is_started_learner = |member: &Member| member.learner && member.started();
         let had_started = |id| state.before.as_ref().is_some_and(|(list, _)| list.get(id).is_some_and(is_started_learner));
@@ -388,16 +392,15 @@ impl Watch {
 }
 
 /// Returns how long the member that this run has started has been running, or `None` if this run has not started it.
-async fn age(run: &Run) -> Option<Duration> {
+async fn age(run: &Run, launcher: &dyn Launcher) -> Option<Duration> {
     let handed_over = run.member.started_at?.elapsed();
     // The kubelet starts it later.
-    Some(run.services.launcher.age().await.unwrap_or(handed_over))
+    Some(launcher.age().await.unwrap_or(handed_over))
 }
 
 /// Whether a restart of a member of this age saves at least half of the time that etcd would still wait. The other members
 /// read their data for it.
-fn pays_off(run: &Run, seen: &Seen, age: Duration) -> bool {
-    let launcher = &run.services.launcher;
+fn pays_off(launcher: &dyn Launcher, seen: &Seen, age: Duration) -> bool {
     let wait = etcds_wait(launcher.election_timeout()).as_secs_f64();
     let left = wait - age.as_secs_f64() % wait;
     let restart = (GRACE + launcher.restart_takes()).as_secs_f64() + seen.leader.db_size as f64 / RELOADED;

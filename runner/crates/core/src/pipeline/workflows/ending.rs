@@ -4,8 +4,7 @@ use crate::Problem;
 use crate::cluster::Member;
 use crate::event::{EndDetails, EventKind};
 use crate::pipeline::run::Run;
-use crate::pipeline::step::undo_step;
-use crate::pipeline::{Conclusion, Failure, steps};
+use crate::pipeline::{Conclusion, Failure};
 use crate::runner;
 use crate::terms::Outcome;
 use crate::text::is_plain_name;
@@ -23,13 +22,6 @@ impl Ending {
     /// Ends a run that failed before its first step.
     pub(in crate::pipeline) fn without_change(mut failure: Failure) -> Self {
         failure.message.push_str("; nothing was changed");
-        Self { conclusion: failure.conclude(), is_changed: false, stays_open: false }
-    }
-
-    /// Ends the rollback of a run whose changes, if it has made any, are final.
-    pub(in crate::pipeline) async fn without_undo(run: &mut Run) -> Self {
-        let _ = undo_step(run, &steps::Lock).await;
-        let failure = Failure::new(Outcome::RolledBackOnRequest, "the run is closed; it has nothing that can be undone");
         Self { conclusion: failure.conclude(), is_changed: false, stays_open: false }
     }
 
@@ -79,9 +71,10 @@ fn advise_on_old_node(run: &Run, old: &Member) -> Option<String> {
         return None;
     }
     // After a replacement under the same name, that name means the healthy successor.
-    let node = match run.workflow.replacement() {
-        Some(_) if old.name == run.plan.name => format!("the old node, {}, not on this one", old.peer_urls.join(" ")),
-        _ => format!("the node of {}", old.label()),
+    let node = if run.workflow.is_replacement() && old.name == run.plan.name {
+        format!("the old node, {}, not on this one", old.peer_urls.join(" "))
+    } else {
+        format!("the node of {}", old.label())
     };
     Some(format!("next, run {} on {node}, as soon as that node is up", runner!("leave").elsewhere()))
 }

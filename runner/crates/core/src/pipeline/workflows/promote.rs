@@ -6,7 +6,7 @@
 
 use super::ending::{Ending, describe_loss, name_in_command};
 use super::voter;
-use crate::pipeline::plan::workflow::{Initiator, Replacement, Role};
+use crate::pipeline::plan::workflow::{Initiator, Promotion, Role};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, run_steps, undo_step};
 use crate::pipeline::steps::{self, CheckFor, ReplaceBeforePromotion};
@@ -25,8 +25,9 @@ const PREPARATION: [&dyn Action; 6] = [
 ];
 
 /// Promotes the plan's learner.
-pub(in crate::pipeline) async fn run(run: &mut Run, initiator: Initiator, interrupt: &Interrupt) -> Ending {
-    if let Err(failure) = promote(run, initiator, interrupt).await {
+pub(in crate::pipeline) async fn run(run: &mut Run, promotion: Promotion, interrupt: &Interrupt) -> Ending {
+    let initiator = promotion.initiator;
+    if let Err(failure) = promote(run, promotion, interrupt).await {
         // The first signal must not keep the lock from being released, or the notifiers from hearing.
         run.cancel = interrupt.leave.clone();
         let _ = undo_step(run, &steps::Lock).await;
@@ -38,11 +39,9 @@ pub(in crate::pipeline) async fn run(run: &mut Run, initiator: Initiator, interr
     }
 }
 
-async fn promote(run: &mut Run, initiator: Initiator, interrupt: &Interrupt) -> Result<(), Failure> {
-    let replace = match run.workflow.replacement() {
-        Some(Replacement::First(lost)) => Some(ReplaceBeforePromotion::begin(run, lost.clone(), initiator)),
-        Some(Replacement::Last(_)) | None => None,
-    };
+async fn promote(run: &mut Run, promotion: Promotion, interrupt: &Interrupt) -> Result<(), Failure> {
+    let Promotion { lost_voter, initiator, .. } = promotion;
+    let replace = lost_voter.map(|lost| ReplaceBeforePromotion::begin(run, lost, initiator));
     run_steps(run, &PREPARATION).await?;
 
     if let Some(replace) = replace {
@@ -75,6 +74,5 @@ async fn fail(run: &mut Run, mut failure: Failure, initiator: Initiator) -> Endi
             .hints
             .extend(name_in_command(run).map(|learner| format!("{} tries again", runner!("promote {learner}{replace}"))));
     }
-    let stays_open = failure.outcome == Outcome::Stuck || (failure.outcome == Outcome::Interrupted && is_promoted);
-    Ending { conclusion: failure.conclude(), is_changed, stays_open }
+    Ending { conclusion: failure.conclude(), is_changed, stays_open: false }
 }

@@ -2,20 +2,15 @@
 //! change is a single request.
 
 use super::ending::Ending;
-use crate::cluster::Member;
-use crate::pipeline::plan::workflow::RemovalCondition;
+use crate::pipeline::plan::workflow::Removal;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, run_steps};
 use crate::pipeline::{Failure, Interrupt, steps};
 use crate::terms::Outcome;
 
 /// Removes the member if the condition still holds.
-pub(in crate::pipeline) async fn run(
-    run: &mut Run,
-    member: &Member,
-    condition: RemovalCondition,
-    interrupt: &Interrupt,
-) -> Ending {
+pub(in crate::pipeline) async fn run(run: &mut Run, removal: &Removal, interrupt: &Interrupt) -> Ending {
+    let (member, condition) = (&removal.member, removal.condition);
     let steps: [&dyn Action; 4] = [
         &steps::Discover,
         &steps::CheckRemoval(member),
@@ -31,7 +26,7 @@ pub(in crate::pipeline) async fn run(
         Err(failure) if failure == Failure::interrupted() => Ending::without_change(failure),
         Err(failure) => {
             let is_stuck = failure.outcome == Outcome::Stuck;
-            Ending { conclusion: failure.conclude(), is_changed: is_stuck, stays_open: is_stuck }
+            Ending { conclusion: failure.conclude(), is_changed: is_stuck, stays_open: false }
         }
     }
 }

@@ -20,7 +20,7 @@ fn describe(words: &str, started_by: StartedBy) -> NodeMember {
     let identity = Identity { cluster_id: 7, member_id: MemberId(node.parse().unwrap()) };
     NodeMember::new(
         make_plan(name.to_owned(), vec![peer_url], Vec::new(), &Defaults::built_in()),
-        RunConfig::of(trust, ChosenLauncher::Process(launcher)),
+        MemberSetup::of(trust, ChosenLauncher::Process(launcher)),
         started_by,
         Some(identity).filter(|_| data != "empty"),
         StateDir { path: locate("state") }.member(name),

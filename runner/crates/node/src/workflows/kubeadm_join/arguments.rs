@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use async_trait::async_trait;
 use runner_core::cluster::View;
-use runner_core::pipeline::{Failure, Outcome, Replaced};
+use runner_core::pipeline::{Failure, Replaced};
 use runner_kubernetes::Api;
 use runner_policy::defaults::Defaults;
 
@@ -25,9 +25,6 @@ pub trait JoinArguments {
 
     /// Prepares the join, or without `joins` its check.
     async fn prepare(&self, joins: bool, defaults: &Defaults) -> Result<Prepared, Failure>;
-
-    /// Checks whether this node would be accepted now, and shows the result.
-    async fn check(&self, prepared: Prepared) -> Result<Outcome, Failure>;
 
     /// Finds the member `old`, checks that it may leave, and asks the operator.
     async fn agree(&self, prepared: &Prepared, view: &View, old: &str, agrees: Agrees<'_>) -> Result<Replaced, Failure>;

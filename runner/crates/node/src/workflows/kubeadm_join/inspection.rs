@@ -25,7 +25,7 @@ pub(super) struct PlannedNode {
 
 impl PlannedNode {
     pub(super) fn of(prepared: &Prepared) -> Self {
-        let command = match &prepared.run_config.launcher {
+        let command = match &prepared.setup.launcher {
             ChosenLauncher::StaticPod(config) => StaticPodLauncher::new(config.clone()).preview_command(),
             _ => None,
         };
@@ -93,5 +93,5 @@ impl NodeJoin<'_> {
 }
 
 pub(super) fn name_node(prepared: &Prepared) -> String {
-    prepared.run_config.kubernetes.as_ref().map_or(&prepared.plan.name, |settings| &settings.node).clone()
+    prepared.setup.run.kubernetes.as_ref().map_or(&prepared.plan.name, |settings| &settings.node).clone()
 }

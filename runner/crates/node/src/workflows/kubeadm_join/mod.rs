@@ -23,8 +23,8 @@ use super::join::{Prepared, execute_run};
 use super::reset;
 use crate::host::Host;
 use crate::kubeadm_config_map;
+use crate::setup::member_setup::MemberSetup;
 use crate::setup::route::check_route;
-use crate::setup::run_config::RunConfig;
 use crate::setup::stale_certificates;
 use crate::setup::trust::Trust;
 use crate::state::MemberState;
@@ -324,10 +324,10 @@ impl NodeJoin<'_> {
         self.choose_purpose(&mut prepared).await?;
         // The operator can move the endpoint after the preparation, and during a pause.
         if self.purpose.prepares_only || self.purpose.proof.pauses {
-            prepared.run_config.endpoint_check = None;
+            prepared.setup.run.endpoint_check = None;
         }
         self.planned = Some(PlannedNode::of(&prepared));
-        let checked = self.join.check(prepared).await;
+        let checked = prepared.check(self.host).await;
         self.host.end_run();
         checked
     }
@@ -364,19 +364,19 @@ impl NodeJoin<'_> {
         if journal.state().unfinished() {
             same_etcd::check(&prepared, journal.state()).await?;
             self.host.say("an earlier join of this member is unfinished: resuming it");
-            let (plan, mut run_config) = RunConfig::of_unfinished(&journal, &prepared.state, |text| self.host.warn(text))?;
+            let (plan, mut setup) = MemberSetup::of_unfinished(&journal, &prepared.state, |text| self.host.warn(text))?;
             let given = GivenPolicy {
-                files: prepared.run_config.policy.policies.iter().map(|policy| policy.file.clone()).collect(),
-                override_reason: prepared.run_config.policy.input.override_reason.clone(),
+                files: prepared.setup.run.policy.policies.iter().map(|policy| policy.file.clone()).collect(),
+                override_reason: prepared.setup.run.policy.input.override_reason.clone(),
             };
-            run_config.notes.extend(run_config.policy.resume(given, journal.state(), &self.defaults)?);
-            run_config.endpoint_check =
-                prepared.run_config.endpoint_check.clone().filter(|_| !self.purpose.ignores_api_endpoint);
-            self.complete_proof(&mut run_config, remaining_phases);
-            if let Some(proof) = &run_config.node_proof {
+            setup.run.notes.extend(setup.run.policy.resume(given, journal.state(), &self.defaults)?);
+            setup.run.endpoint_check =
+                prepared.setup.run.endpoint_check.clone().filter(|_| !self.purpose.ignores_api_endpoint);
+            self.complete_proof(&mut setup, remaining_phases);
+            if let Some(proof) = &setup.node_proof {
                 proof.record_terms(&mut journal)?;
             }
-            let ended = execute_run(Operation::Resume, plan, &run_config, journal, &prepared.state, self.host).await?;
+            let ended = execute_run(Operation::Resume, plan, &setup, journal, &prepared.state, self.host).await?;
             if ended != Outcome::StandingBy || self.purpose.standby {
                 return Ok(ended);
             }
@@ -386,23 +386,23 @@ impl NodeJoin<'_> {
             drop(journal);
         }
         self.choose_purpose(&mut prepared).await?;
-        if let Some(old) = prepared.plan.replaces.as_ref().filter(|old| !old.first) {
-            prepared.run_config.node_proof = Some(self.plan_proof(&prepared, &old.member).await?);
+        if let Some(old) = prepared.join.replaces.as_ref().filter(|old| !old.first) {
+            prepared.setup.node_proof = Some(self.plan_proof(&prepared, &old.member).await?);
         }
-        self.complete_proof(&mut prepared.run_config, remaining_phases);
-        prepared.join(self.host).await
+        self.complete_proof(&mut prepared.setup, remaining_phases);
+        prepared.execute(self.host).await
     }
 
     /// Prepares the member's join, or without `joins` its check. A resumed run takes its check of the API servers from here, too.
     async fn prepare(&self, joins: bool) -> Result<Prepared, Failure> {
         let mut prepared = self.join.prepare(joins, &self.defaults).await?;
-        if let Some(check) = &mut prepared.run_config.endpoint_check {
+        if let Some(check) = &mut prepared.setup.run.endpoint_check {
             check.adds_api_server = true;
         }
         Ok(prepared)
     }
 
-    /// Adds to the plan what becomes of the member, and whom it replaces.
+    /// Adds to the join what becomes of the member, and whom it replaces.
     async fn choose_purpose(&mut self, prepared: &mut Prepared) -> Result<(), Failure> {
         let earlier = self.state.peek()?.map(|seen| seen.state);
         self.purpose.apply(prepared, earlier, &mut self.confirmed, self.join, self.host).await

@@ -9,7 +9,7 @@ use runner_launch::kubeadm::CommandLine;
 
 use super::NodeJoin;
 use super::inspection::name_node;
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
 use crate::successor::old_node::OldNode;
 use crate::successor::proof::{OwedProof, has_run_remaining_phases};
 use crate::workflows::join::Prepared;
@@ -31,8 +31,8 @@ impl NodeJoin<'_> {
     }
 
     /// Gives a proof that the run owes this command's terms, and the phases that come before the proof.
-    pub(super) fn complete_proof(&self, run_config: &mut RunConfig, remaining_phases: Option<&CommandLine>) {
-        if let (Some(proof), Some(line)) = (&mut run_config.node_proof, remaining_phases) {
+    pub(super) fn complete_proof(&self, setup: &mut MemberSetup, remaining_phases: Option<&CommandLine>) {
+        if let (Some(proof), Some(line)) = (&mut setup.node_proof, remaining_phases) {
             proof.terms = self.purpose.proof.clone();
             proof.remaining_phases = Some(Arc::new(self.prepare_phases(line)));
         }
@@ -41,12 +41,12 @@ impl NodeJoin<'_> {
     /// Whether the member's run has already run kubeadm's remaining phases, to prove the node.
     pub(super) fn has_finished_within_run(&self) -> Result<bool, Failure> {
         let begun = self.state.peek()?.and_then(|seen| seen.state.begun);
-        Ok(begun.is_some_and(|(plan, _)| has_run_remaining_phases(&self.folder, &plan.run)))
+        Ok(begun.is_some_and(|begun| has_run_remaining_phases(&self.folder, &begun.plan.run)))
     }
 
     /// Whether this node's member votes, and the member that it replaces waits for a proof of this node.
     pub(super) fn owes_removal(&self) -> Result<bool, Failure> {
         let state = self.state.peek()?.map(|seen| seen.state).filter(|state| state.unfinished() && state.promoted);
-        Ok(state.is_some_and(|state| RunConfig::of_state(&state).is_ok_and(|(_, config)| config.node_proof.is_some())))
+        Ok(state.is_some_and(|state| MemberSetup::of_state(&state).is_ok_and(|(_, config)| config.node_proof.is_some())))
     }
 }

@@ -2,7 +2,7 @@
 
 use runner_core::pipeline::{Failure, JournalState, Replaced, observe_led};
 use runner_core::runner;
-use runner_core::workflow::{RepeatedReplacement, Role, check_continuation, continue_replacement, plan_standby};
+use runner_core::workflow::{RepeatedReplacement, Role, check_continuation, continue_replacement};
 
 use super::arguments::JoinArguments;
 use crate::host::Host;
@@ -34,7 +34,7 @@ impl NodePurpose {
         check_continuation(earlier, role, self.replace.as_deref())
     }
 
-    /// Adds to the plan what these arguments ask for, and asks before a member is replaced. `earlier` is this node's
+    /// Adds to the join what these arguments ask for, and asks before a member is replaced. `earlier` is this node's
     /// last run, `confirmed` what the operator has agreed to in this command.
     pub(crate) async fn apply(
         &self,
@@ -45,16 +45,16 @@ impl NodePurpose {
         host: &dyn Host,
     ) -> Result<(), Failure> {
         if self.ignores_api_endpoint {
-            prepared.run_config.endpoint_check = None;
+            prepared.setup.run.endpoint_check = None;
         }
         if self.standby {
-            prepared.plan = plan_standby(prepared.plan.clone());
+            prepared.join.role = Role::Standby;
         }
         let Some(old) = &self.replace else { return Ok(()) };
-        let view = observe_led(&*prepared.run_config.cluster()?, &prepared.plan.endpoints).await?;
+        let view = observe_led(&*prepared.setup.cluster()?, &prepared.plan.endpoints).await?;
         match earlier.map_or(RepeatedReplacement::New, |earlier| continue_replacement(&earlier, &view, old)) {
             RepeatedReplacement::Continues(replaces) => {
-                prepared.plan.replaces = replaces;
+                prepared.join.replaces = replaces;
                 return Ok(());
             }
             RepeatedReplacement::AlreadyVoter => {
@@ -76,7 +76,7 @@ impl NodePurpose {
         };
         let replaced = arguments.agree(prepared, &view, old, &|now| self.yes || self.prepares_only || same(now)).await?;
         *confirmed = Some(replaced.clone());
-        prepared.plan.replaces = Some(replaced);
+        prepared.join.replaces = Some(replaced);
         Ok(())
     }
 }
@@ -84,20 +84,20 @@ impl NodePurpose {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::setup::planned::{Planned, plan};
     use runner_core::cluster::{Member, MemberId};
-    use runner_policy::defaults::Defaults;
-    use runner_policy::limits::RunLimits;
+    use runner_core::pipeline::{Beginning, RunLimits, RunPlan};
+    use runner_core::workflow::Join;
 
     /// Returns what is wrong with these arguments while a run that replaces this member is unfinished.
     fn wrong(replaces: Option<&str>, purpose: NodePurpose) -> Option<String> {
-        let mut plan = plan(Planned::nobody("n4".to_owned()), Vec::new(), RunLimits::of(&Defaults::built_in()));
-        plan.replaces = replaces.map(|name| {
+        let plan = RunPlan::new("n4".to_owned(), Vec::new(), RunLimits::default());
+        let replaces = replaces.map(|name| {
             let (id, name) = (MemberId(42), name.to_owned());
             let member = Member { id, name, peer_urls: Vec::new(), client_urls: Vec::new(), learner: false };
             Replaced { member, first: true }
         });
-        let earlier = JournalState { begun: Some((plan, serde_json::Value::Null)), ..JournalState::default() };
+        let beginning = Beginning { plan, join: Join { role: Role::Voter, replaces }, setup: serde_json::Value::Null };
+        let earlier = JournalState { begun: Some(beginning), ..JournalState::default() };
         let failure = purpose.continues(&earlier).err()?;
         Some(format!("{}; {}", failure.message, failure.hints.join("; ")))
     }

@@ -10,7 +10,7 @@ use crate::workflows::join::Prepared;
 
 /// Succeeds only if the command's endpoints are known to lead to the cluster of the unfinished run.
 pub(super) async fn check(command: &Prepared, run: &JournalState) -> Result<(), Failure> {
-    let planned = run.begun.iter().flat_map(|(plan, _)| &plan.endpoints);
+    let planned = run.begun.iter().flat_map(|begun| &begun.plan.endpoints);
     let mut known: Vec<String> = planned.chain(run.endpoints()).cloned().collect();
     known.sort();
     known.dedup();
@@ -20,7 +20,7 @@ pub(super) async fn check(command: &Prepared, run: &JournalState) -> Result<(), 
         return Ok(());
     }
 
-    let cluster = command.run_config.cluster()?;
+    let cluster = command.setup.cluster()?;
     let compare = async {
         let id = match &run.members {
             Some(list) => list.cluster_id,

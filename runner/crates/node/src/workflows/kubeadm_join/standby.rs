@@ -15,7 +15,7 @@ impl NodeJoin<'_> {
     pub(super) async fn taint_standby(&self, prepared: &Prepared) -> Result<(), Failure> {
         let settings = layered(&self.defaults, &self.documents);
         let taints = settings.node.taints.unwrap_or_else(|| vec![format!("{CONTROL_PLANE}:NoSchedule")]);
-        let kubelet_config = match &prepared.run_config.launcher {
+        let kubelet_config = match &prepared.setup.launcher {
             ChosenLauncher::StaticPod(pod) => &pod.kubelet_config,
             _ => &settings.kubelet_config,
         };

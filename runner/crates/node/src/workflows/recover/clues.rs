@@ -19,7 +19,7 @@ pub(super) async fn collect(member: &NodeMember, defaults: &Defaults) -> Clues {
     let mut clues = Clues { identity: member.identity, remembered: newest.unwrap_or_default().members, ..Clues::default() };
     for run in member.runs.iter().cloned() {
         clues.mentioned.extend(run.members.into_iter().flat_map(|list| list.members));
-        clues.endpoints.extend(run.begun.into_iter().flat_map(|(plan, _)| plan.endpoints));
+        clues.endpoints.extend(run.begun.into_iter().flat_map(|begun| begun.plan.endpoints));
     }
     clues
         .mentioned

@@ -16,7 +16,7 @@ use crate::member::lost_starter::check_before_recovery;
 use crate::member::record::{connect, use_connection};
 use crate::member::seal::check_stays_stopped;
 use crate::member::supervisor::Action;
-use crate::setup::run_config::RunConfig;
+use crate::setup::member_setup::MemberSetup;
 use crate::setup::trust::Connection;
 use crate::state::{MemberState, StateDir};
 use crate::urls::endpoint;
@@ -72,7 +72,7 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     }
 
     let member = find_member(folder, args.name.as_deref(), args.connection, host).await?;
-    let (state, setup) = (member.state.clone(), member.serialize_config()?);
+    let (state, setup) = (member.state.clone(), member.config.encode()?);
     let no_join_meanwhile = state.journal()?;
     let journal = RecoveryJournal::lock(state.folder())?;
     let local = connect(&member.plan_run(host.defaults()), &setup)?;
@@ -204,7 +204,7 @@ async fn continue_recovery(
     let messages = Messages::new(state, &recovery, host);
     let ended = runner_recovery::run(&local, journal, &mut recovery, timeout, &interrupt, &messages).await;
     let record = messages.write_record(&recovery, &ended);
-    if let Ok(config) = RunConfig::read(&recovery.setup) {
+    if let Ok(config) = MemberSetup::decode(&recovery.setup) {
         interrupt.undo.run_until_cancelled(host.notify(&record, config.trust, recovery.plan.client_urls.clone())).await;
     }
     Ok(Ending { recovery, is_changed: true, ended })

@@ -80,5 +80,5 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
     plan.endpoints.extend(earlier.members.into_iter().flat_map(|member| member.client_urls));
     member.config.left_behind = left_behind;
     drop(held);
-    record_member(&member.state, &plan, &member.serialize_config()?, identity, members)
+    record_member(&member.state, &plan, &member.config.encode()?, identity, members)
 }

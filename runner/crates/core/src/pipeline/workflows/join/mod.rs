@@ -4,7 +4,7 @@
 //! follows the promotion consumes it. One exception is a replacement that owes a proof of its node:
 //! while the old voter is still there, the operator can take the new voter out again.
 
-use self::message::JoinEnd;
+use self::message::{JoinEnd, Process};
 use super::ending::Ending;
 use super::voter::{self, Settled};
 use crate::history::{MemberRequest, MemberRole};
@@ -12,31 +12,31 @@ use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, run_steps, undo_step};
 use crate::pipeline::steps::{self, CheckFor};
-use crate::pipeline::{Failure, Interrupt, history};
+use crate::pipeline::{Failure, Interrupt, Launcher, Operation, history};
 use crate::terms::Outcome;
 
 mod message;
 mod resume;
 mod undo;
 
-/// Runs a new join.
-pub(in crate::pipeline) async fn start(run: &mut Run, role: Role, interrupt: &Interrupt) -> Ending {
-    let end = Unpromoted { run, role, interrupt }.forward().await;
-    end.describe(run, message::Process::First).await
-}
-
-/// Continues the join in the journal, or its undo if that had begun.
-pub(in crate::pipeline) async fn resume(run: &mut Run, role: Role, interrupt: &Interrupt) -> Ending {
+/// Starts a new join, continues the one in the journal, or undoes it.
+pub(in crate::pipeline) async fn run(
+    run: &mut Run,
+    operation: Operation,
+    role: Role,
+    launcher: &dyn Launcher,
+    interrupt: &Interrupt,
+) -> Ending {
     let was_undoing = run.journal.state().undo_intended;
-    let end = Unpromoted { run, role, interrupt }.resume(was_undoing).await;
-    end.describe(run, message::Process::Later { resumes_undo: was_undoing }).await
-}
+    let join = Unpromoted { run, role, launcher, interrupt };
+    let (end, process) = match operation {
+        Operation::Join => (join.forward().await, Process::First),
+        Operation::Resume => (join.resume(was_undoing).await, Process::Later { resumes_undo: was_undoing }),
+        Operation::Rollback => (join.undo(undo::describe_request()).await, Process::Later { resumes_undo: false }),
+    };
 
-/// Undoes the join in the journal.
-pub(in crate::pipeline) async fn roll_back(run: &mut Run, role: Role, interrupt: &Interrupt) -> Ending {
-    let end = Unpromoted { run, role, interrupt }.undo(undo::describe_request()).await;
-    let mut ending = end.describe(run, message::Process::Later { resumes_undo: false }).await;
-    if ending.conclusion.outcome == Outcome::Joined && run.leaves_last().is_some() {
+    let mut ending = end.describe(run, process).await;
+    if operation == Operation::Rollback && ending.conclusion.outcome == Outcome::Joined && run.leaves_last().is_some() {
         ending.conclusion.message.push_str("; nothing was undone, because that member had already left");
     }
     ending
@@ -54,6 +54,7 @@ fn is_held_by_todays_policy(run: &Run, failure: &Failure) -> bool {
 struct Unpromoted<'a> {
     run: &'a mut Run,
     role: Role,
+    launcher: &'a dyn Launcher,
     interrupt: &'a Interrupt,
 }
 
@@ -66,7 +67,7 @@ impl Unpromoted<'_> {
             &steps::Lock,
             &steps::ReplaceBeforeAdd,
             &steps::AddLearner,
-            &steps::StartMember,
+            &steps::StartMember(self.launcher),
             &steps::Sync(self.role),
         ];
         if let Err(failure) = run_steps(self.run, &until_synced).await {

@@ -8,7 +8,7 @@ use crate::Problem;
 use crate::cluster::MemberId;
 use crate::pipeline::claim::{Claim, claim, overtaken};
 use crate::pipeline::step::{begin, finish, run_steps};
-use crate::pipeline::{Failure, FromData, Guarded, Record, Services, start_from_data, steps};
+use crate::pipeline::{Failure, FromData, Guarded, Record, start_from_data, steps};
 use crate::terms::{Outcome, Step};
 
 impl Unpromoted<'_> {
@@ -27,12 +27,12 @@ impl Unpromoted<'_> {
                 Err(failure) => return self.leave(failure.with_outcome(Outcome::Stuck)).await,
             }
         }
-        match claim(self.run).await {
+        match claim(self.run, self.launcher).await {
             Ok(Claim::Overtaken(why)) => {
                 // Stop only what was started a moment ago, and only if it is this run's member.
                 let mut end = overtaken(&why);
                 if let (true, Some(whose)) = (started, self.run.identity()) {
-                    end.message.push_str(match self.run.services.launcher.stop(&whose).await {
+                    end.message.push_str(match self.launcher.stop(&whose).await {
                         Ok(Guarded::Done(())) => " except its etcd, which was started again a moment ago and is now stopped",
                         Ok(Guarded::NotOurs(_)) | Err(_) => {
                             " except its etcd, which was started again a moment ago and may still be running: stop it"
@@ -61,10 +61,10 @@ impl Unpromoted<'_> {
         if !state.start_intended || state.was_running {
             return Ok(false);
         }
-        let Services { launcher, cluster, .. } = &self.run.services;
+        let cluster = &*self.run.services.cluster;
         let began = Instant::now();
         let started =
-            start_from_data(&**launcher, &**cluster, &self.run.plan, self.run.journal.state()).await? == FromData::Started;
+            start_from_data(self.launcher, cluster, &self.run.plan, self.run.journal.state()).await? == FromData::Started;
         if started {
             begin(self.run, Step::StartMember);
             finish(self.run, Step::StartMember, began, "the member was started again from its data".to_owned());
@@ -89,7 +89,7 @@ impl Unpromoted<'_> {
                 return self.leave(failure.with_outcome(Outcome::Stuck)).await;
             }
         }
-        match run_steps(self.run, &[&steps::StartMember]).await {
+        match run_steps(self.run, &[&steps::StartMember(self.launcher)]).await {
             Ok(()) => self.finish().await,
             Err(failure) => {
                 let interrupted = failure.outcome == Outcome::Interrupted;

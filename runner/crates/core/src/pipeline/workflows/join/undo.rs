@@ -13,11 +13,6 @@ use crate::pipeline::{Failure, Record, departure, findings, steps};
 use crate::runner;
 use crate::terms::{Outcome, Step};
 
-/// The steps that an undo goes through, in order. The member is removed from the list *before* its process is stopped:
-/// a promotion whose answer was lost may still be applied, and a voter that is down weakens the quorum, while a removed
-/// one does not.
-const UNDO: [&dyn Reversible; 3] = [&steps::AddLearner, &steps::StartMember, &steps::Lock];
-
 impl Unpromoted<'_> {
     /// Undoes everything, unless the member turns out to be a voter or no longer to belong to this run.
     pub(super) async fn undo(mut self, failure: Failure) -> JoinEnd {
@@ -31,7 +26,7 @@ impl Unpromoted<'_> {
         }
         let interrupted = failure.outcome == Outcome::Interrupted;
         if self.run.journal.state().before.is_some() {
-            match claim(self.run).await {
+            match claim(self.run, self.launcher).await {
                 Ok(Claim::Open) => {}
                 Ok(Claim::Overtaken(why)) => return self.leave(overtaken(&why)).await,
                 Ok(Claim::Shared(id, shows)) => {
@@ -81,7 +76,10 @@ impl Unpromoted<'_> {
         };
         let mut stuck = None;
         let mut listed = false;
-        for step in UNDO {
+        // The member is removed from the list *before* its process is stopped: a promotion whose answer was lost may still be
+        // applied, and a voter that is down weakens the quorum, while a removed one does not.
+        let undos: [&dyn Reversible; 3] = [&steps::AddLearner, &steps::StartMember(self.launcher), &steps::Lock];
+        for step in undos {
             // A member that could not be removed keeps its process and its data, or it could never be resumed.
             if listed && step.name() == Step::StartMember {
                 continue;

@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::pipeline::{Failure, Finding, Interrupt, JoinPlan, Journal, Operation, Outcome};
+use runner_core::pipeline::{Failure, Finding, Interrupt};
 use runner_core::run_log::RunLog;
 use runner_policy::defaults::Defaults;
 
-use crate::setup::run_config::RunConfig;
+pub use self::run_report::{RunOutline, RunReport};
 use crate::setup::trust::Trust;
 use crate::state::MemberState;
+
+mod run_report;
 
 /// The program's settings and its terminal.
 #[async_trait(?Send)]
@@ -42,8 +44,8 @@ pub trait Host: Signals + Sync {
     /// Tells the notifiers of this node's policy how such a run has ended.
     async fn notify(&self, log: &RunLog, trust: Trust, endpoints: Vec<String>);
 
-    /// Executes a run through the pipeline, and shows how it ended.
-    async fn execute(&self, run: OpenRun<'_>) -> Result<Outcome, Failure>;
+    /// Opens the output and the record of a run that goes through the pipeline.
+    fn open_report(&self, run: RunOutline<'_>) -> Arc<dyn RunReport>;
 }
 
 /// Ctrl-C and its like. Each signal is meant for one run, or for the pause between two.
@@ -63,22 +65,4 @@ pub trait Signals {
 
     /// Waits between two runs until a signal comes.
     async fn wait_for_interrupt(&self);
-}
-
-/// A run of the pipeline whose journal is open.
-pub struct OpenRun<'a> {
-    pub operation: Operation,
-    pub plan: JoinPlan,
-    pub run_config: &'a RunConfig,
-    pub journal: Journal,
-    /// The folder for its record.
-    pub state: &'a MemberState,
-}
-
-impl<'a> OpenRun<'a> {
-    /// Opens a promotion or a removal. It keeps no journal, as it can simply be tried again after an interruption.
-    pub fn without_journal(plan: JoinPlan, run_config: &'a RunConfig, state: &'a MemberState) -> Result<Self, Failure> {
-        let journal = Journal::in_memory(&Arc::default()).map_err(|error| Failure::bad_input(error.to_string()))?;
-        Ok(Self { operation: Operation::Join, plan, run_config, journal, state })
-    }
 }
