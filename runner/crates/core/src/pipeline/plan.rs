@@ -18,7 +18,7 @@ pub struct RunPlan {
     pub run: String,
     /// The member's name.
     pub name: String,
-    /// Its peer URLs. A removal has them only if it runs on the member's node.
+    /// Its peer URLs. Among the removals, only that of `leave` has them.
     pub peer_urls: Vec<String>,
     /// Its client URLs.
     pub client_urls: Vec<String>,

@@ -48,7 +48,7 @@ pub(super) struct Run {
     pub(super) plan: RunPlan,
     pub(super) workflow: Workflow,
     pub(super) services: Services,
-    /// What starts the member on this node. `None` if the member is on another machine, or if no member joins.
+    /// What starts the member on this node. Only this node's join has one, and the check of that join.
     pub(super) launcher: Option<Arc<dyn Launcher>>,
     pub(super) journal: Journal,
     /// The token that ends waits: `Interrupt::undo` while the run goes forward, `Interrupt::leave` during an undo.

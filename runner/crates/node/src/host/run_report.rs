@@ -44,7 +44,7 @@ pub trait RunReport: Send + Sync {
     /// Shows a warning about the run's files, which is no finding of the run.
     fn warn(&self, text: &str);
 
-    /// Returns what records the plugins' calls. Unless the run `has_plugins` already, its file is created with the first call.
+    /// Returns the recorder of the plugins' calls. Its file is created now if `has_plugins`, and otherwise at the first call.
     fn start_recording(&self, has_plugins: bool) -> Arc<dyn Recorder>;
 
     /// Adds this invocation's flags to a stored set-up, for the messages of a resumed run.
@@ -53,6 +53,6 @@ pub trait RunReport: Send + Sync {
     /// Waits until everything is shown.
     fn flush(&self);
 
-    /// Does the same, and writes the run's record. Blocks while the disk is slow.
+    /// Flushes the output, writes the run's record, and completes the recording. Blocks while the disk is slow.
     fn close(&self);
 }

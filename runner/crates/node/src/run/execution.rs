@@ -61,7 +61,7 @@ impl RunOrder<'_> {
     /// Runs only the checks and the policy, and shows their answer.
     pub async fn check(self, trial: Trial, host: &dyn Host) -> Result<Outcome, Failure> {
         let report = self.open_report(None, host);
-        // The session gets no events, because a check writes nothing to Kubernetes.
+        // The session's reporter stays unused, because a check writes nothing to Kubernetes.
         let session = self.open_session(false, &*report);
         let observers = Observers { report: &report, sink: report.get_sink(), recorder: None };
         let services = self.create_services(&trial.to_workflow(), session.as_ref(), observers, host.defaults())?;

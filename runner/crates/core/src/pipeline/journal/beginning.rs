@@ -1,4 +1,4 @@
-//! The first record of a journal, and the format in which it is stored. Nothing outside this file knows that format.
+//! The first record of a journal, and the format in which it is stored.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -1,4 +1,4 @@
-//! What a run knows of its member's node. Only a launcher sees a node, so most of it is unknown to a promotion.
+//! What a run knows of its member's node. A run without a launcher cannot see that node.
 
 use std::time::Duration;
 
