@@ -27,9 +27,9 @@ use self::print::failure::{FailurePrinter, print_usage_json};
 mod args;
 mod commands;
 mod help;
+mod host;
 mod invocation;
 mod print;
-mod wiring;
 
 /// The environment variable for `--profile`.
 const PROFILE_VARIABLE: &str = "RUNNER_PROFILE";

@@ -10,7 +10,7 @@ use super::data_dir::{self, Directories, wal_dir};
 use super::flags::{self, WAL_DIR};
 use super::{PodPatch, refuse};
 use runner_core::Problem;
-use runner_core::pipeline::DEFAULT_ELECTION_TIMEOUT;
+use runner_core::pipeline::{DEFAULT_ELECTION_TIMEOUT, DEFAULT_MAX_LEARNERS};
 use runner_tls::ClientTls;
 
 /// The configuration of a member that a launcher starts itself.
@@ -293,7 +293,10 @@ impl MemberConfig {
     /// Returns the value of `--max-learners`.
     pub(super) fn max_learners(&self) -> usize {
         let variable = self.env.get("ETCD_MAX_LEARNERS").map(String::as_str);
-        flags::last(&self.extra_args, "max-learners").or(variable).and_then(|value| value.parse().ok()).unwrap_or(1)
+        flags::last(&self.extra_args, "max-learners")
+            .or(variable)
+            .and_then(|value| value.parse().ok())
+            .unwrap_or(DEFAULT_MAX_LEARNERS)
     }
 
     /// Returns the value of `--election-timeout`.

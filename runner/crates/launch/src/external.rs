@@ -11,7 +11,8 @@ use super::{EtcdVersion, ExternalConfig, data_dir, host_names};
 use runner_core::Problem;
 use runner_core::cluster::{Member, MemberId};
 use runner_core::pipeline::{
-    DEFAULT_ELECTION_TIMEOUT, DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started,
+    DEFAULT_ELECTION_TIMEOUT, DEFAULT_MAX_LEARNERS, DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec,
+    Running, Started,
 };
 use runner_core::text::quote_for_shell;
 
@@ -210,7 +211,7 @@ impl Launcher for ExternalLauncher {
     }
 
     fn max_learners(&self) -> usize {
-        1
+        DEFAULT_MAX_LEARNERS
     }
 
     fn election_timeout(&self) -> Duration {

@@ -5,14 +5,17 @@
 
 #![allow(missing_docs, reason = "its items are public only for the command line")]
 
-pub mod discovery;
-pub mod external_etcd;
+pub mod certificates;
+pub mod connection;
 pub mod host;
 pub mod kubeadm_config_map;
 pub mod member;
+pub mod own_policy;
+pub mod request;
 pub mod run;
-pub mod setup;
 pub mod state;
 pub mod successor;
-pub mod urls;
 pub mod workflows;
+
+#[cfg(test)]
+mod simulation;

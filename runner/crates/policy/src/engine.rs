@@ -48,8 +48,8 @@ impl Policy {
         defaults: &Defaults,
     ) -> Result<Self, Failure> {
         // A resumed run has its limits only in the plan, and a watcher shortens them there.
-        own.limits.gate = plan.gate;
-        own.limits.timeouts = plan.timeouts;
+        own.limits.gate = plan.limits.gate;
+        own.limits.timeouts = plan.limits.timeouts;
 
         let (layer, program) = (Layer::of_node(&own), &defaults.distribution);
         let loaded = LoadedLayer::load(&layer, &own.input, &site, program)?;

@@ -26,6 +26,7 @@ pub mod plugin_entries;
 pub mod policy_source;
 pub mod profile_rules;
 pub mod rehearsal;
+mod rehearsal_report;
 pub mod request;
 pub mod resolver;
 pub mod resumption;
@@ -36,3 +37,7 @@ pub mod site;
 mod standing;
 pub mod store;
 pub mod stored_set;
+pub mod stored_status;
+
+/// The most characters of a line about a policy. Such a line quotes what the cluster stores.
+pub const MAX_LINE_CHARS: usize = 2000;

@@ -34,7 +34,7 @@ fn world(version: &str, faults: Faults) -> World {
     let builder = Simulation::builder().version(version).voters(3).write_rate(200).publish_stall(true);
     let mut world = World::new(builder.faults(faults).seed(7));
     let millis = Duration::from_millis;
-    world.plan_mut().gate = Gate { stability: millis(60), interval: millis(30), ..Gate::default() };
+    world.plan_mut().limits.gate = Gate { stability: millis(60), interval: millis(30), ..Gate::default() };
     world
 }
 

@@ -75,7 +75,6 @@ pub async fn watch_with_file(
     duration: Duration,
 ) -> WatchLog {
     let endpoints = world.simulation.endpoints();
-    let RunPlan { gate, timeouts, stale_learner, on_approval_timeout, silent_learner, .. } = *world.plan();
     let host = SimulatedHost {
         connection: Connection {
             cluster: world.cluster(),
@@ -87,7 +86,7 @@ pub async fn watch_with_file(
         file,
         notifiers: (world.share_verdicts(), Arc::default()),
         overload: Overload::default(),
-        limits: RunLimits { gate, timeouts, stale_learner, on_approval_timeout, silent_learner },
+        limits: world.plan().limits,
         stop: Interrupt::default(),
         log: Mutex::default(),
         world: world.into(),

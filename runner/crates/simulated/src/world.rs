@@ -240,7 +240,7 @@ impl World {
             cluster: self.cluster(),
             backups: self.backups.clone(),
             lock: self.simulation.lock(&self.plan.run, NODE),
-            policy: SimulatedPolicy::start(&self.verdicts, self.monitors.as_ref(), self.plan.gate),
+            policy: SimulatedPolicy::start(&self.verdicts, self.monitors.as_ref(), self.plan.limits.gate),
             complete_event: Arc::new(|event| event),
             first_seen_file: None,
             shown_warnings: Arc::default(),

@@ -1,12 +1,11 @@
 //! Arguments that name the member's certificates by their paths, as etcd's own flags do.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use runner_policy::paths::absolute;
-use runner_tls::pki::GivenFiles;
+use runner_node::request::member_files::MemberFiles;
 
 /// The files of this node's member, in place of those in the pki folder.
-#[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct CertificateArgs {
     /// The CA that this node's member trusts, instead of the one in the pki directory [default: with
     /// --cert-file, --cacert]
@@ -31,23 +30,14 @@ pub(crate) struct CertificateArgs {
 }
 
 impl CertificateArgs {
-    /// Whether any file is named.
-    pub(crate) fn is_given(&self) -> bool {
-        *self != Self::default()
-    }
-
-    /// Returns a profile's files, with these arguments and `--cacert` on top.
-    pub(crate) fn merge(&self, mut files: GivenFiles, cacert: Option<&Path>) -> GivenFiles {
-        let path = |given: &Option<PathBuf>| given.clone().map(absolute);
-        files.ca = path(&self.trusted_ca_file).or(files.ca);
-        files.peer_ca = path(&self.peer_trusted_ca_file).or(files.peer_ca);
-        files.server = path(&self.cert_file).zip(path(&self.key_file)).or(files.server);
-        files.peer = path(&self.peer_cert_file).zip(path(&self.peer_key_file)).or(files.peer);
-
-        if files.server.is_some() {
-            files.server_ca = cacert.map(|ca| absolute(ca.to_owned()));
-            files.ca = files.ca.or_else(|| files.server_ca.clone());
+    pub(crate) fn to_request(&self) -> MemberFiles {
+        MemberFiles {
+            trusted_ca_file: self.trusted_ca_file.clone(),
+            cert_file: self.cert_file.clone(),
+            key_file: self.key_file.clone(),
+            peer_trusted_ca_file: self.peer_trusted_ca_file.clone(),
+            peer_cert_file: self.peer_cert_file.clone(),
+            peer_key_file: self.peer_key_file.clone(),
         }
-        files
     }
 }

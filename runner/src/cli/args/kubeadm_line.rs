@@ -10,8 +10,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 use runner_config::kubeadm::Discovery;
 use runner_core::pipeline::Failure;
 use runner_launch::kubeadm::Secrets;
-
-use super::join::JoinArgs;
+use runner_node::request::join::JoinRequest;
 
 const HELP_HEADING: &str = "Arguments of `kubeadm join`";
 const ENDPOINT_ID: &str = "api-server";
@@ -157,7 +156,7 @@ impl JoinLine {
 
     /// Gives the member the name and the address that kubeadm gets. Returns the flags that say the
     /// same to `runner join`.
-    pub(crate) fn apply_to(&self, join: &mut JoinArgs) -> Result<Vec<String>, Failure> {
+    pub(crate) fn apply_to(&self, join: &mut JoinRequest) -> Result<Vec<String>, Failure> {
         let mut implied = Vec::new();
         if !join.kubeadm.is_given() {
             join.kubeadm.kubeadm_defaults = true;
@@ -184,7 +183,7 @@ impl JoinLine {
     }
 
     /// Returns the arguments of each of kubeadm's parts, without `--skip-phases`.
-    pub(crate) fn to_kubeadm_arguments(&self, join: &JoinArgs) -> Vec<String> {
+    pub(crate) fn to_kubeadm_arguments(&self, join: &JoinRequest) -> Vec<String> {
         let mut words = self.operands.clone();
         words.extend(self.flags.iter().filter(|(name, ..)| *name != SKIP_FLAG).map(|(name, kind, value)| match kind {
             Kind::Switch if value == "true" => format!("--{name}"),

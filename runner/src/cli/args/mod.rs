@@ -1,4 +1,4 @@
-//! Arguments that several subcommands share, and how they are merged with the defaults.
+//! Arguments that several subcommands share, and the plain requests that they become.
 
 pub(crate) mod certificate;
 pub(crate) mod change;
@@ -15,6 +15,7 @@ pub(crate) mod plugin;
 pub(crate) mod policy;
 pub(crate) mod purpose;
 pub(crate) mod scenario;
+pub(crate) mod signed_policy;
 pub(crate) mod state;
 pub(crate) mod store;
 pub(crate) mod word;

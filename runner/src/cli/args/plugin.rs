@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
-use runner_policy::defaults::Defaults;
 use runner_policy::request::{PolicyRequest, read_policy_variable};
 
 use super::policy::PolicyArgs;
@@ -33,14 +32,14 @@ pub(crate) struct PluginArgs {
 
 impl PluginArgs {
     /// Returns what these arguments say, for a command without limits of its own.
-    pub(crate) fn to_request(&self, defaults: &Defaults) -> Result<PolicyRequest, Failure> {
+    pub(crate) fn to_request(&self) -> Result<PolicyRequest, Failure> {
         Ok(PolicyRequest {
             files: self.policy.policy.iter().cloned().chain(read_policy_variable()).collect(),
             plugins: self.plugins.clone(),
             store: self.store.to_absolute(),
             plugin_settings: self.plugin_settings.clone(),
             plugin_failure: self.plugin_failure.clone(),
-            labels: self.policy.collect_labels(defaults)?,
+            labels: self.policy.collect_labels()?,
             override_reason: self.policy.override_policy.clone(),
             ..PolicyRequest::default()
         })
@@ -55,6 +54,7 @@ fn pair(text: &str) -> Result<(String, String), String> {
 #[cfg(test)]
 mod tests {
     use runner_policy::chosen_plugin::ChosenPlugin;
+    use runner_policy::defaults::Defaults;
 
     use super::*;
 
@@ -64,9 +64,9 @@ mod tests {
 
     #[test]
     fn bad_settings_say_what_and_where() {
-        insta::assert_snapshot!(args("steady-sync=[1]").to_request(&Defaults::built_in()).unwrap().read(&Defaults::built_in()).unwrap_err().message, @r#"--plugin-settings: steady-sync: the settings must be a JSON object, for example {"maxLag": 10}"#);
-        insta::assert_snapshot!(args("steady-sync={").to_request(&Defaults::built_in()).unwrap().read(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: steady-sync: not JSON: EOF while parsing an object at line 1 column 1");
-        insta::assert_snapshot!(args("steady={}").to_request(&Defaults::built_in()).unwrap().read(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: there is no plugin steady");
+        insta::assert_snapshot!(args("steady-sync=[1]").to_request().unwrap().read(&Defaults::built_in()).unwrap_err().message, @r#"--plugin-settings: steady-sync: the settings must be a JSON object, for example {"maxLag": 10}"#);
+        insta::assert_snapshot!(args("steady-sync={").to_request().unwrap().read(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: steady-sync: not JSON: EOF while parsing an object at line 1 column 1");
+        insta::assert_snapshot!(args("steady={}").to_request().unwrap().read(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: there is no plugin steady");
     }
 
     #[test]
@@ -87,7 +87,7 @@ mod tests {
             store: StoreArgs::at(folder.path().join("no-store")),
             policy: PolicyArgs::default(),
         };
-        let chosen = args.to_request(&Defaults::built_in()).unwrap().read(&Defaults::built_in()).unwrap();
+        let chosen = args.to_request().unwrap().read(&Defaults::built_in()).unwrap();
         let names: Vec<&str> = chosen.plugins.iter().map(|p| p.name.as_str()).collect();
         assert_eq!(names, ["erste", "extra", "late"]);
         assert_eq!(

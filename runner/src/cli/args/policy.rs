@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use clap::builder::{OsStringValueParser, TypedValueParser as _};
 use runner_core::change::Labels;
 use runner_core::pipeline::Failure;
-use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_policy::request::POLICY_VARIABLE;
 use runner_policy::resumption::GivenPolicy;
@@ -59,8 +58,8 @@ pub(crate) fn spell_labels_variable() -> Option<String> {
 }
 
 impl PolicyArgs {
-    /// Returns the run's labels: those of the variable and the flags, which must agree, over those of kubeadm's document.
-    pub(crate) fn collect_labels(&self, defaults: &Defaults) -> Result<Labels, Failure> {
+    /// Returns the run's labels: those of the variable and the flags, which must agree.
+    pub(crate) fn collect_labels(&self) -> Result<Labels, Failure> {
         let list = std::env::var_os(LABELS_VARIABLE).filter(|list| !list.is_empty());
         let of_variable = list.map(|list| parse_labels(&list.to_string_lossy())).transpose();
         let of_variable = of_variable.map_err(|why| Failure::bad_input(format!("{LABELS_VARIABLE}: {why}")))?;
@@ -74,7 +73,7 @@ impl PolicyArgs {
                 }
             }
         }
-        Ok(defaults.node.labels.clone().into_iter().chain(labels).collect())
+        Ok(labels)
     }
 }
 

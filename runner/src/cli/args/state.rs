@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use runner_core::pipeline::Failure;
 use runner_node::state::StateDir;
 use runner_policy::defaults::Defaults;
-use runner_policy::paths::absolute;
 
 /// Arguments about the state folder.
 #[derive(Clone, Debug, clap::Args)]
@@ -17,8 +16,12 @@ pub(crate) struct StateArgs {
 }
 
 impl StateArgs {
+    pub(crate) fn get_given(&self) -> Option<PathBuf> {
+        self.state_dir.clone()
+    }
+
     /// Returns the state folder: the one given, else the default.
     pub(crate) fn resolve(&self, defaults: &Defaults) -> Result<StateDir, Failure> {
-        self.state_dir.clone().map_or_else(|| defaults.state_dir(), Ok).map(|path| StateDir { path: absolute(path) })
+        StateDir::locate(self.state_dir.clone(), defaults)
     }
 }

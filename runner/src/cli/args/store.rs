@@ -7,13 +7,11 @@ use runner_core::pipeline::Failure;
 use runner_core::runner;
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
-use runner_policy::store::StoreFolder;
+use runner_policy::store::{STORE_VARIABLE, StoreFolder};
 use runner_supply::{Access, PublicKey, Store, SupplyError};
 
 use crate::cli::invocation::context::{Context, Output};
 use crate::cli::print::confirm::confirmed;
-
-const STORE_VARIABLE: &str = "RUNNER_PLUGIN_DIR";
 
 /// Arguments about the plugin store.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -52,11 +50,6 @@ impl StoreArgs {
     #[cfg(test)]
     pub(crate) fn at(folder: PathBuf) -> Self {
         Self { folder: Some(folder) }
-    }
-
-    /// Returns the store of a command without `--store`.
-    pub(crate) fn of_variable() -> Self {
-        Self { folder: std::env::var_os(STORE_VARIABLE).map(PathBuf::from) }
     }
 
     /// Returns the same store for a process in another folder.

@@ -2,7 +2,7 @@
 
 use runner_core::pipeline::Trial;
 
-use crate::cli::args::join::{JoinArgs, warn_insecure};
+use crate::cli::args::join::JoinArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
 
 /// Arguments of `runner check`: those of a join.
@@ -26,11 +26,12 @@ enum NodeRole {
 }
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
-    warn_insecure(&args.join, context);
+    let request = args.join.to_request()?;
+    request.warn_if_insecure(context);
     let outcome = match args.role {
-        NodeRole::ControlPlane => args.join.prepare(false, context).await?.check(context).await?,
+        NodeRole::ControlPlane => request.prepare(false, &context.defaults, context).await?.check(context).await?,
         NodeRole::Worker => {
-            let worker = args.join.prepare_for_worker(&context.defaults).await?;
+            let worker = request.prepare_for_worker(context).await?;
             worker.to_order().check(Trial::Worker, context).await?
         }
     };

@@ -1,8 +1,8 @@
 //! `runner fence`
 
+use runner_node::request::trust::TrustRequest;
 use runner_node::workflows::fence;
 
-use crate::cli::args::cluster::TrustArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
 
@@ -24,6 +24,6 @@ It reads only this node's files and logs, and never stops an etcd that runs.";
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
-    let connection = |stored: Option<&_>| TrustArgs::default().merge(stored, &context.defaults);
+    let connection = |stored: Option<&_>| TrustRequest::default().merge(stored, &context.defaults);
     fence::run(&folder, &connection, context).await
 }

@@ -10,7 +10,7 @@ use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::table::print_table;
-use crate::cli::wiring::inquiry::Inquiry;
+use runner_node::workflows::inquiry::Inquiry;
 
 /// Arguments of `runner history`.
 #[derive(Debug, clap::Args)]
@@ -28,7 +28,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let report = match &args.snapshot {
         Some(path) => read_snapshot(path)?,
         None => {
-            let inquiry = Inquiry::prepare(args.cluster, &args.state, context).await?;
+            let inquiry = Inquiry::prepare(args.cluster.to_request(&args.state), context).await?;
             read_cluster(&*inquiry.client, &inquiry.known).await?
         }
     };

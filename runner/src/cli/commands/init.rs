@@ -3,11 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use runner_config::kubeadm::NodeKind;
-use runner_core::pipeline::Failure;
-use runner_core::terms::LauncherKind;
-use runner_node::workflows::init;
-use runner_node::workflows::init::Founding;
+use runner_node::request::init::{InitRequest, Initialized};
 
 use crate::cli::args::cluster::TrustArgs;
 use crate::cli::args::kubeadm::KubeadmArgs;
@@ -44,39 +40,17 @@ pub(crate) struct Args {
 }
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
-    let mut defaults = args.kubeadm.on_top_of(&context.defaults, NodeKind::Init, None, context).await?;
-    args.trust.check()?;
-    let plain = args.trust.plain();
-    let member = args.member.resolve(&defaults, plain)?;
-    let planned = &member.planned;
-    if let Some(warning) = plain.warning() {
-        context.printer.print_warning(warning);
-    }
-    let state = args.state.resolve(&defaults)?.member(&planned.name);
-    init::refuse_unfinished(&state, planned)?;
-    let kind = args.launcher.choose(&mut defaults, &state, &member.data_dir).await?;
-    if kind == LauncherKind::External {
-        return Err(Failure::bad_input("runner must start the first member of a cluster itself")
-            .hint("pass --launcher process, static-pod or systemd"));
-    }
-    let pki = (!plain.all()).then(|| planned.require_hosts(args.trust.pki(&defaults)));
-    let (chosen, notes) = args.launcher.resolve(kind, &defaults, &member, pki.as_ref(), state.log_file(), false)?;
-    notes.iter().for_each(|note| context.printer.print_warning(&note.message));
-    args.trust.check_ca(pki.as_ref())?;
-    let founding = Founding {
-        planned,
-        state,
-        chosen: chosen.clone(),
-        pki,
-        cacert: args.trust.cacert.clone(),
-        trust: &|| args.trust.trust(&defaults),
-        limits: defaults.to_run_limits(),
-        start_timeout: args.start_timeout,
+    let request = InitRequest {
+        kubeadm: args.kubeadm.to_request(),
+        member: args.member.to_request(),
+        trust: args.trust.to_request(),
+        launcher: args.launcher.to_request(),
+        state_dir: args.state.get_given(),
         current_data: args.from_data,
+        start_timeout: args.start_timeout,
         is_dry_run: args.dry_run,
     };
-    let is_started = init::run(founding, context).await?;
-    chosen.check_applied(&args.member.etcd_arg)?;
+    let Initialized { planned, is_started } = request.run(context).await?;
     if args.dry_run {
         return Ok(print_dry_run("the checks would accept this node now; nothing was changed", context));
     }

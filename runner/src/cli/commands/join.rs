@@ -3,10 +3,10 @@
 use runner_core::pipeline::{Failure, Outcome};
 use runner_core::workflow::Role;
 use runner_launch::MemberExit;
+use runner_node::member::launcher::ChosenLauncher;
 use runner_node::member::process::supervise;
-use runner_node::setup::launcher::ChosenLauncher;
 
-use crate::cli::args::join::{JoinArgs, warn_insecure};
+use crate::cli::args::join::JoinArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::signals;
 
@@ -26,13 +26,14 @@ pub(crate) struct Args {
     dry_run: bool,
 }
 
-pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
-    if args.supervise && !args.join.launcher.default_to_process(&context.defaults) {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    let mut request = args.join.to_request()?;
+    if args.supervise && !request.launcher.default_to_process(&context.defaults) {
         return Err(Failure::bad_input("--supervise works only with --launcher process")
             .hint("omit --supervise: with any other launcher, whatever starts the member also keeps it running"));
     }
-    warn_insecure(&args.join, context);
-    let mut prepared = args.join.prepare(!args.dry_run, context).await?;
+    request.warn_if_insecure(context);
+    let mut prepared = request.prepare(!args.dry_run, &context.defaults, context).await?;
     if args.standby {
         prepared.join.role = Role::Standby;
     }

@@ -3,26 +3,19 @@
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
-use async_trait::async_trait;
 use runner_config::kubeadm::{Discovery, Documents, NodeFile, NodeKind};
-use runner_core::cluster::View;
-use runner_core::pipeline::{Failure, Outcome, Replaced};
+use runner_core::pipeline::{Failure, Outcome};
 use runner_core::terms::LauncherKind;
 use runner_core::url::host;
-use runner_kubernetes::Api;
 use runner_launch::kubeadm::{NEWEST, Plan, PlanInput, Program, Secrets};
-use runner_node::setup::trust::Trust;
-use runner_node::workflows::join::Prepared;
+use runner_node::request::join::JoinRequest;
+use runner_node::request::kubeadm::no_documents;
 use runner_node::workflows::kubeadm_join;
-use runner_node::workflows::kubeadm_join::arguments::{Agrees, JoinArguments};
 use runner_node::workflows::kubeadm_join::{NodeOrder, image};
-use runner_policy::defaults::Defaults;
 use runner_policy::defaults::documents::layered;
 
 use self::printing::{given, own_arguments, print, typed_words};
-use super::replace::agreed;
-use crate::cli::args::join::{JoinArgs, warn_insecure};
-use crate::cli::args::kubeadm::no_documents;
+use crate::cli::args::join::JoinArgs;
 use crate::cli::args::kubeadm_line::JoinLine;
 use crate::cli::args::purpose::PurposeArgs;
 use crate::cli::invocation::context::{CommandResult, Context};
@@ -49,22 +42,22 @@ pub(crate) struct Args {
     purpose: PurposeArgs,
 }
 
-pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let secrets = args.line.read_secrets()?;
-    join_node(&mut args, &secrets, context).await.map_err(|mut error| {
+    join_node(&args, &secrets, context).await.map_err(|mut error| {
         secrets.redact_problem(&mut error);
         error
     })
 }
 
-async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> CommandResult {
-    args.line.check(args.join.kubeadm.config.is_some())?;
-    args.join.is_for_kubeadm = true;
+async fn join_node(args: &Args, secrets: &Secrets, context: &Context) -> CommandResult {
+    let mut join = JoinRequest { is_for_kubeadm: true, ..args.join.to_request()? };
+    args.line.check(join.kubeadm.config.is_some())?;
     context.commands.defer_to(Installer::Kubeadm);
-    let mut implied = args.line.apply_to(&mut args.join)?;
+    let mut implied = args.line.apply_to(&mut join)?;
     // Before kubeadm changes the node, and before the arguments are shown.
-    args.join.cluster.trust.check_user()?;
-    let (documents, discovery) = read_documents(args)?;
+    join.cluster.trust.check_user()?;
+    let (documents, discovery) = read_documents(&args.line, &join)?;
     let program = Program::inspect(&args.kubeadm).await?;
     if program.is_untested() {
         context.print_warning(&format!(
@@ -77,7 +70,7 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
     let mut defaults = context.defaults.clone();
     defaults.launcher = Some(LauncherKind::StaticPod);
     defaults.node.advertise_address = Some(Ipv4Addr::UNSPECIFIED.into());
-    let member = args.join.member.resolve(&layered(&defaults, &documents), args.join.cluster.trust.plain())?;
+    let member = join.member.resolve(&layered(&defaults, &documents), join.cluster.trust.plain)?;
     let mut own = args.line.remove_from(own_arguments(typed_words(context)));
     if let Some(chosen) = &member.chosen_address {
         context.printer.say(&chosen.to_finding().message);
@@ -89,16 +82,15 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
     // The printed `runner join` names kubeadm's choice of image if the file has a ClusterConfiguration or `--endpoints`
     // is given. Otherwise the join finds the image through etcd's pods, as kubeadm's choice may differ from what all
     // other members run.
-    let by_endpoints = args.join.cluster.has_endpoints();
+    let by_endpoints = join.cluster.has_endpoints();
     let untold = documents.cluster.is_some() || by_endpoints;
-    let named_image =
-        args.join.launcher.image_given() || args.join.launcher.named(&defaults) != Some(LauncherKind::StaticPod);
+    let named_image = join.launcher.image_given() || join.launcher.named(&defaults) != Some(LauncherKind::StaticPod);
     if args.print && untold && !named_image {
         own.extend(image(&program, documents.cluster.as_ref()).await?.map(|image| format!("--image={image}")));
     }
     // As in kubeadm, the flag replaces the file's list.
     let skipped = args.line.skipped_phases().or_else(|| Some(documents.node.as_ref()?.skip_phases.clone()));
-    let arguments = args.line.to_kubeadm_arguments(&args.join);
+    let arguments = args.line.to_kubeadm_arguments(&join);
     let input = PlanInput {
         program: &name,
         known: program.known,
@@ -114,11 +106,11 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
         return print(&Plan::documented(&input).with_kubeadm_arguments(&arguments), args.purpose.standby, secrets, context);
     }
     // Unreadable patches are refused before kubeadm has written anything.
-    defaults.node.patches.clone_from(&args.join.kubeadm.patches);
+    defaults.node.patches.clone_from(&join.kubeadm.patches);
     layered(&defaults, &documents).node.read_patches()?;
     signals::begin();
-    warn_insecure(&args.join, context);
-    let state = args.join.state.resolve(&defaults)?.member(&member.planned.name);
+    join.warn_if_insecure(context);
+    let state = join.cluster.locate_state(&defaults)?.member(&member.planned.name);
     let context = Context { defaults, commands: context.commands.with_flags(&implied), ..context.clone() };
     let order = NodeOrder {
         purpose: args.purpose.resolve(),
@@ -130,7 +122,7 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
         kubeadm_arguments: &arguments,
         typed: given(typed_words(&context)).collect(),
         state,
-        has_endpoints: !args.join.cluster.endpoints.is_empty(),
+        has_endpoints: !join.cluster.endpoints.is_empty(),
         needs_image: !named_image && context.defaults.node.image.is_none(),
         api_port: args.line.read_api_port(),
         hosts: member
@@ -140,9 +132,9 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
             .map(|url| host(url).to_owned())
             .chain([member.planned.name.clone()])
             .collect(),
-        chosen_address: member.chosen_address.clone().map(|chosen| (chosen, args.join.name_address_setting())),
+        chosen_address: member.chosen_address.clone().map(|chosen| (chosen, join.name_address_setting())),
     };
-    let outcome = kubeadm_join::run(order, &Arguments { join: &args.join, context: &context }, &context).await?;
+    let outcome = kubeadm_join::run(order, &join, &context).await?;
     if outcome == Outcome::Accepted {
         print_result(outcome, "the node is prepared for its join".to_owned(), false, &context);
     }
@@ -150,42 +142,13 @@ async fn join_node(args: &mut Args, secrets: &Secrets, context: &Context) -> Com
 }
 
 /// Reads the documents of `--config`, which must describe a joining node.
-fn read_documents(args: &Args) -> Result<(Documents, Discovery), Failure> {
-    let Some(NodeFile { documents, discovery, .. }) = args.join.kubeadm.read_file(NodeKind::Join)? else {
-        return Ok((no_documents(), args.line.read_discovery()));
+fn read_documents(line: &JoinLine, join: &JoinRequest) -> Result<(Documents, Discovery), Failure> {
+    let Some(NodeFile { documents, discovery, .. }) = join.kubeadm.read_file(NodeKind::Join)? else {
+        return Ok((no_documents(), line.read_discovery()));
     };
     if documents.node.is_none() {
         return Err(Failure::bad_input(format!("{} has no JoinConfiguration", documents.path.display()))
             .hint("add one with a section `controlPlane`: `kubeadm join` needs it"));
     }
     Ok((documents, discovery))
-}
-
-/// The arguments of the member's join.
-struct Arguments<'a> {
-    join: &'a JoinArgs,
-    context: &'a Context,
-}
-
-#[async_trait(?Send)]
-impl JoinArguments for Arguments<'_> {
-    fn api(&self) -> Result<Option<Api>, Failure> {
-        self.join.cluster.kubernetes.api(&self.context.defaults)
-    }
-
-    fn trust(&self, defaults: &Defaults) -> Trust {
-        self.join.cluster.trust.trust(defaults)
-    }
-
-    fn data_dir(&self, defaults: &Defaults) -> PathBuf {
-        self.join.member.data_dir(defaults)
-    }
-
-    async fn prepare(&self, joins: bool, defaults: &Defaults) -> Result<Prepared, Failure> {
-        self.join.prepare(joins, &Context { defaults: defaults.clone(), ..self.context.clone() }).await
-    }
-
-    async fn agree(&self, prepared: &Prepared, view: &View, old: &str, agrees: Agrees<'_>) -> Result<Replaced, Failure> {
-        agreed(prepared.to_order(), view, old, agrees, self.context).await
-    }
 }

@@ -1,9 +1,9 @@
 //! `runner plan`
 
+use runner_core::cluster::View;
 use runner_core::cluster::oracle::{Change, Forecast, Link, NEWCOMER, Situation};
-use runner_core::cluster::{MemberView, View};
 use runner_core::diagnosis::{Links, find_out_of_reach};
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::pipeline::{Failure, Outcome, find_member};
 use runner_report::plan;
 
 use crate::cli::args::cluster::ClusterArgs;
@@ -45,11 +45,12 @@ Examples:
 
 Exit status: 0 if etcd accepts every change, 10 if it refuses one.";
 
-pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
-    args.cluster.use_own_member(&args.state, context).await?;
-    let settings = args.cluster.kubernetes.settings(&context.defaults, "", false)?;
-    let endpoints = args.cluster.found(settings.as_ref()).await?.endpoints;
-    let cluster = args.cluster.trust.reader(&context.defaults)?;
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    let mut request = args.cluster.to_request(&args.state);
+    request.use_own_member(context).await?;
+    let settings = request.kubernetes.settings(&context.defaults, "", false)?;
+    let endpoints = request.find(settings.as_ref(), context).await?.endpoints;
+    let cluster = request.trust.connect_reader(context)?;
     let view = View::read(&*cluster, &endpoints)
         .await
         .map_err(|error| Failure::cluster("cannot read the cluster", &error).with_outcome(Outcome::Unreachable))?;
@@ -59,7 +60,7 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
             voter.member.label()
         ));
     }
-    let down = args.down.iter().map(|who| member(&view, who).map(|m| m.member.id)).collect::<Result<Vec<_>, _>>()?;
+    let down = args.down.iter().map(|who| find_member(&view, who).map(|m| m.member.id)).collect::<Result<Vec<_>, _>>()?;
     let (links, out_of_reach) = tokio::join!(Links::observe(&*cluster, &view), find_out_of_reach(&*cluster, &view));
     let mut situation = Situation::of(&view);
     for peer in situation.members.iter_mut().filter(|peer| out_of_reach.contains(&peer.member.id)) {
@@ -70,7 +71,7 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
         ));
     }
     let mut forecasts = forecasts(situation.without(&down), &links, &args.changes(&view)?);
-    let commands = context.commands.for_run(&endpoints, &args.cluster.trust.trust(&context.defaults));
+    let commands = context.commands.for_run(&endpoints, &request.trust.trust(&context.defaults));
     for fix in forecasts.iter_mut().filter_map(|forecast| forecast.fix.as_mut()) {
         *fix = commands.complete(fix);
     }
@@ -86,8 +87,8 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
 impl Args {
     /// Returns the changes to forecast, in the safe order: removals, promotions, then the join.
     fn changes(&self, view: &View) -> Result<Vec<Change>, Failure> {
-        let removes = self.remove.iter().map(|who| member(view, who).map(|m| Change::Remove(m.member.id)));
-        let promotes = self.promote.iter().map(|who| member(view, who).map(|m| Change::Promote(m.member.id)));
+        let removes = self.remove.iter().map(|who| find_member(view, who).map(|m| Change::Remove(m.member.id)));
+        let promotes = self.promote.iter().map(|who| find_member(view, who).map(|m| Change::Promote(m.member.id)));
         let mut changes = removes.chain(promotes).collect::<Result<Vec<_>, _>>()?;
         if self.join || changes.is_empty() {
             changes.extend([Change::AddLearner(self.peer_url.clone()), Change::Promote(NEWCOMER)]);
@@ -109,31 +110,4 @@ fn forecasts(mut situation: Situation, links: &Links, changes: &[Change]) -> Vec
         situation = situation.after(change);
     }
     told
-}
-
-/// Whether any member has this name or id. An id also counts in the forms that runner does not take,
-/// such as the decimal one of etcdctl's JSON, so that its member is not reported as gone. So does a member's node.
-pub(crate) fn is_listed(view: &View, who: &str) -> bool {
-    let ids = [u64::from_str_radix(who.trim_start_matches("0x"), 16), who.parse()];
-    view.members.iter().any(|seen| seen.member.is_on_node(who) || ids.contains(&Ok(seen.member.id.0)))
-}
-
-/// Finds the member with this name or id.
-pub(crate) fn member<'a>(view: &'a View, who: &str) -> Result<&'a MemberView, Failure> {
-    if let Some(member) = who.parse().ok().and_then(|id| view.get(id)) {
-        return Ok(member);
-    }
-    let ids = |members: &[&MemberView]| {
-        members.iter().map(|m| format!("{} ({})", m.member.label(), m.member.id)).collect::<Vec<_>>().join(", ")
-    };
-    // A member that has not started has no name.
-    let named: Vec<_> = view.members.iter().filter(|m| !who.is_empty() && m.member.name == who).collect();
-    match named.as_slice() {
-        [member] => Ok(member),
-        [] => Err(Failure::bad_input(format!("no member has the name or id {who:?}"))
-            .hint(format!("the members are {}", ids(&view.members.iter().collect::<Vec<_>>())))),
-        several => {
-            Err(Failure::bad_input(format!("several members are called {who}: {}", ids(several))).hint("give the id"))
-        }
-    }
 }

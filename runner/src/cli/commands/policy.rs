@@ -25,20 +25,21 @@ use runner_policy::paths::absolute;
 use runner_policy::profile_rules;
 use runner_policy::profile_rules::{Mandatory, ReadPolicy};
 use runner_policy::signed::Obtained;
+use runner_policy::store::StoreFolder;
 use runner_report::Buffer;
 use runner_supply::Store;
 use serde::Serialize;
 
 use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::signed_policy::parse_artifact;
 use crate::cli::args::state::StateArgs;
 use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::confirm::confirmed;
-use crate::cli::wiring::inquiry::Inquiry;
-use crate::cli::wiring::policy_status::OwnPolicy;
-use crate::cli::wiring::signed_policy::parse_artifact;
 use runner_core::human::count_noun;
+use runner_node::own_policy::OwnPolicy;
+use runner_node::workflows::inquiry::Inquiry;
 
 mod apply;
 mod delete;
@@ -143,18 +144,18 @@ async fn open_cluster(
     state: &StateArgs,
     context: &Context,
 ) -> Result<(Inquiry, PolicyEditor), Failure> {
-    let inquiry = Inquiry::prepare(cluster, state, context).await?;
+    let inquiry = Inquiry::prepare(cluster.to_request(state), context).await?;
     inquiry.unreached.clone().map_or(Ok(()), Err)?;
     let printer = context.printer;
     let warn = move |text: &str| printer.print_warning(text);
-    let editor = PolicyEditor::open(Arc::clone(&inquiry.client), &inquiry.known.endpoints, warn).await?;
+    let editor = PolicyEditor::open(Arc::clone(&inquiry.client.etcd), &inquiry.known.endpoints, warn).await?;
     Ok((inquiry, editor))
 }
 
 /// Tells the notifiers what the editor has changed, if anything. Those of the cluster are the ones that the `keys` have.
 async fn notify(inquiry: Inquiry, editor: &PolicyEditor, keys: &PolicyKeys, context: &Context) {
     if let Some((record, policies)) = editor.describe_change() {
-        let own = OwnPolicy::read(&StoreArgs::of_variable(), &context.defaults);
+        let own = OwnPolicy::read(StoreFolder::of_variable(), &context.defaults);
         own.notify(&keys.list_stored(), &record, Some(policies), inquiry.trust, editor.view.endpoints(), context).await;
     }
 }

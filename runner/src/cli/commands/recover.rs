@@ -88,7 +88,8 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     let folder = args.state.resolve(&context.defaults)?;
     let snapshot = args.snapshot.clone().map(|path| Snapshot::describe(absolute(path), args.bump_revision));
-    args.trust.check()?;
+    let trust = args.trust.to_request();
+    trust.check()?;
     if let Some(kubeadm @ Installer::Kubeadm) = Installer::detect(&context.defaults) {
         context.commands.defer_to(kubeadm);
     }
@@ -106,7 +107,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         },
         programs: GivenPrograms { etcd: args.etcd, etcdutl: args.etcdutl },
         start_timeout: args.start_timeout,
-        connection: &|stored| args.trust.merge(stored, &context.defaults),
+        connection: &|stored| trust.merge(stored, &context.defaults),
         is_dry_run: args.dry_run,
         confirm: &|proposal| confirm(proposal, args.yes || args.dry_run, context),
     };

@@ -15,7 +15,7 @@ use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::invocation::signals;
-use crate::cli::wiring::inquiry::Inquiry;
+use runner_node::workflows::inquiry::Inquiry;
 
 /// How often the progress is shown.
 const TELL_EVERY: Duration = Duration::from_secs(2);
@@ -59,7 +59,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         }
     };
     signals::begin();
-    let Inquiry { client: cluster, known, .. } = Inquiry::prepare(args.cluster, &args.state, context).await?;
+    let Inquiry { client: cluster, known, .. } = Inquiry::prepare(args.cluster.to_request(&args.state), context).await?;
     let chosen = choose_snapshot_source(&*cluster, &known, args.without_quorum).await?;
     let source = chosen.source;
     if !chosen.has_quorum {
@@ -81,7 +81,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let saved = tokio::select! {
         biased;
         () = signals::stop_requested() => return Err(Failure::interrupted()),
-        saved = runner_database::save(&cluster, &source, &file, &tell) => saved,
+        saved = runner_database::save(&cluster.etcd, &source, &file, &tell) => saved,
     };
     let bytes = saved.map_err(|problem| problem.into_failure(Outcome::RolledBack))?;
     let (name, path) = (source.name, file.display());

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use runner_node::request::trust::TrustRequest;
 use runner_node::workflows::start::{self, StartOrder};
 
-use crate::cli::args::cluster::TrustArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
@@ -53,7 +53,7 @@ If a majority of the voters has permanently lost its data, see `runner recover`.
 
 pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
-    let connection = |stored: Option<&_>| TrustArgs::default().merge(stored, &context.defaults);
+    let connection = |stored: Option<&_>| TrustRequest::default().merge(stored, &context.defaults);
     let order = StartOrder {
         name: args.name,
         is_restored: args.restored,

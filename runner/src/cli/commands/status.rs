@@ -13,7 +13,7 @@ use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cli::wiring::inquiry::Inquiry;
+use runner_node::workflows::inquiry::Inquiry;
 
 mod list;
 mod reading;
@@ -67,7 +67,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         context.printer.print_warning(&context.commands.complete(&describe_run(run)));
     }
 
-    let inquiry = Inquiry::prepare(args.cluster, &args.state, context).await.inspect_err(|failure| {
+    let inquiry = Inquiry::prepare(args.cluster.to_request(&args.state), context).await.inspect_err(|failure| {
         if is_json {
             let known = serde_json::json!({ "error": failure.message, "unfinishedRuns": runs });
             let _ = context.printer.data(&format!("{known:#}"));

@@ -2,22 +2,10 @@
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
-use runner_core::pipeline::Failure;
 use runner_report::text::fit_lines;
 use runner_report::{ColorChoice, Printer};
 
 use crate::cli::invocation::stopwatch;
-
-/// Asks before the member `label` leaves, and fails unless the answer is yes. `verb` is what the
-/// command does to it: "remove" or "replace".
-pub(crate) fn confirm_departure(question: &str, label: &str, verb: &str) -> Result<(), Failure> {
-    match confirmed(question) {
-        Some(true) => Ok(()),
-        Some(false) => Err(Failure::bad_input(format!("{label} was not {verb}d; nothing was changed"))),
-        None => Err(Failure::bad_input(format!("{label} was not {verb}d: there is no terminal to ask on"))
-            .hint(format!("pass --yes to {verb} it without a question"))),
-    }
-}
 
 /// Asks a question that is answered with yes or no. Returns `None` if there is no terminal to ask on.
 pub(crate) fn confirmed(question: &str) -> Option<bool> {

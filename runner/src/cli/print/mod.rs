@@ -4,6 +4,5 @@ pub(crate) mod confirm;
 pub(crate) mod failure;
 pub(crate) mod joins;
 pub(crate) mod output;
-pub(crate) mod policy_notes;
 pub(crate) mod recovery;
 pub(crate) mod table;

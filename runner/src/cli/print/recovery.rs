@@ -4,8 +4,8 @@ use std::path::Path;
 
 use runner_core::pipeline::Failure;
 use runner_node::member::installer::list_join_flags;
-use runner_node::setup::launcher::ChosenLauncher;
-use runner_node::setup::member_setup::MemberSetup;
+use runner_node::member::launcher::ChosenLauncher;
+use runner_node::member::setup::MemberSetup;
 use runner_node::workflows::recover::Ending;
 use runner_recovery::{JoinMethod, Phase, Recovery, list_next_steps};
 

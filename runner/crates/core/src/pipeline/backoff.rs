@@ -101,7 +101,7 @@ impl Backoff {
 
 /// Makes a new observation of the cluster for this step. Tries again after errors that may pass.
 pub(super) async fn observed(run: &mut Run, step: Step) -> Result<Arc<View>, Failure> {
-    let mut backoff = Backoff::new(step, run.plan.timeouts.discover);
+    let mut backoff = Backoff::new(step, run.plan.limits.timeouts.discover);
     loop {
         match run.observe().await {
             Ok(view) => return Ok(view),

@@ -344,7 +344,7 @@ fn learners(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: &mut 
             learner.id,
             learner.peer_urls.join(", ")
         );
-        let severity = match plan.stale_learner {
+        let severity = match plan.limits.stale_learner {
             StaleLearner::Wait => Severity::Warning,
             StaleLearner::Fail => Severity::Error,
         };

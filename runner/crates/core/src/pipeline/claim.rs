@@ -37,7 +37,7 @@ pub(super) enum Claim {
 ///
 /// Fails if the cluster or the node's data cannot be read. Nothing is known then.
 pub(super) async fn claim(run: &mut Run, launcher: &dyn Launcher) -> Result<Claim, Failure> {
-    let mut backoff = Backoff::new(Step::Undo, run.plan.timeouts.undo);
+    let mut backoff = Backoff::new(Step::Undo, run.plan.limits.timeouts.undo);
     loop {
         match run.member_list().await {
             Ok(list) => {

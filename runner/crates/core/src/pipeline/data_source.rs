@@ -11,7 +11,7 @@ use crate::terms::{Outcome, Step};
 
 /// Returns an error if the voters that stay have different data. Any of them may lead while the learner catches up.
 pub(super) async fn compare(run: &mut Run, view: &View) -> Result<Option<Finding>, Failure> {
-    let mut backoff = Backoff::new(Step::Check, run.plan.timeouts.add);
+    let mut backoff = Backoff::new(Step::Check, run.plan.limits.timeouts.add);
     let mut staying = run.staying(view);
     let cluster = run.services.cluster.clone();
     loop {
@@ -40,7 +40,7 @@ pub(super) async fn compare(run: &mut Run, view: &View) -> Result<Option<Finding
 /// Takes the leadership from the voter that is replaced, whose data may be the reason. The only voter keeps it.
 pub(super) async fn move_leadership(run: &mut Run) -> Result<(), Failure> {
     let Some(old) = run.leaves_last().map(|old| old.id) else { return Ok(()) };
-    let mut backoff = Backoff::new(Step::AddLearner, run.plan.timeouts.add);
+    let mut backoff = Backoff::new(Step::AddLearner, run.plan.limits.timeouts.add);
     loop {
         let view = observed(run, Step::AddLearner).await?;
         if view.leader.is_some_and(|leader| leader != old) || view.voters().all(|voter| voter.member.id == old) {

@@ -13,12 +13,14 @@ pub use gate::{GateDecision, Window};
 pub use journal::{Beginning, Journal, JournalError, JournalState, Peeked, Record, stored_plan};
 pub use leave::Membership;
 pub use liveness::{surely_takes_part, takes_part};
+pub use naming::{find_member, is_listed};
 pub use outcome::Conclusion;
 pub use plan::workflow::Replaced;
 pub use plan::{Gate, RunLimits, RunPlan, Timeouts};
 pub use ports::backups::{Backup, Backups, Source, Tell};
 pub use ports::launcher::{
-    DEFAULT_ELECTION_TIMEOUT, DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started,
+    DEFAULT_ELECTION_TIMEOUT, DEFAULT_MAX_LEARNERS, DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running,
+    Started,
 };
 pub use ports::lock::{JoinLock, Queue};
 pub use ports::platform::Platform;
@@ -68,6 +70,7 @@ mod journal;
 mod learner_link;
 mod liveness;
 mod monitor;
+mod naming;
 mod notices;
 mod outcome;
 mod own_status;

@@ -24,6 +24,13 @@ pub struct RunPlan {
     pub client_urls: Vec<String>,
     /// The endpoints that were given to find the cluster.
     pub endpoints: Vec<String>,
+    /// How long the run waits, and what it does about learners.
+    pub limits: RunLimits,
+}
+
+/// The part of a [`RunPlan`] that comes from the command line, the policy and the defaults.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct RunLimits {
     /// When the built-in gate lets a learner become a voter.
     pub gate: Gate,
     /// How long each wait may take.
@@ -33,17 +40,6 @@ pub struct RunPlan {
     /// What happens to a learner that the plugins do not approve in time.
     pub on_approval_timeout: OnApprovalTimeout,
     /// What to do about our own learner if it has all the data but does not serve clients.
-    pub silent_learner: SilentLearner,
-}
-
-/// The part of a [`RunPlan`] that comes from the command line, the policy and the defaults.
-#[derive(Clone, Copy, Debug, PartialEq)]
-#[allow(missing_docs, reason = "the plan describes each field")]
-pub struct RunLimits {
-    pub gate: Gate,
-    pub timeouts: Timeouts,
-    pub stale_learner: StaleLearner,
-    pub on_approval_timeout: OnApprovalTimeout,
     pub silent_learner: SilentLearner,
 }
 
@@ -90,18 +86,13 @@ pub struct Timeouts {
 impl RunPlan {
     /// Creates the plan of a new run, without the member's URLs.
     pub fn new(name: String, endpoints: Vec<String>, limits: RunLimits) -> Self {
-        let RunLimits { gate, timeouts, stale_learner, on_approval_timeout, silent_learner } = limits;
         Self {
             run: uuid::Uuid::now_v7().to_string(),
             name,
             peer_urls: Vec::new(),
             client_urls: Vec::new(),
             endpoints,
-            gate,
-            timeouts,
-            stale_learner,
-            on_approval_timeout,
-            silent_learner,
+            limits,
         }
     }
 

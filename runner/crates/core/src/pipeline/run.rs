@@ -298,7 +298,7 @@ impl Run {
     /// Describes our learner for the proof, once the gate has opened.
     pub(super) fn candidate(&self, id: MemberId) -> Candidate {
         let client_url = self.plan.client_urls.first().cloned().unwrap_or_default();
-        Candidate::new(id, client_url, self.plan.gate.stability, self.election_timeout())
+        Candidate::new(id, client_url, self.plan.limits.gate.stability, self.election_timeout())
     }
 
     /// Returns the ids of our member, as they are in its write-ahead log. `None` as long as there is no such member.

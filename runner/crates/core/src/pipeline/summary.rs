@@ -24,7 +24,7 @@ pub(super) fn build(run: &Run, members_after: Option<MemberList>) -> RunSummary 
         change: run.workflow.change_kind(),
         initiator: run.workflow.initiator_kind(),
         labels: policy.input.labels.clone(),
-        gate: run.plan.gate,
+        gate: run.plan.limits.gate,
         members_before: run.reports.members_before.clone(),
         members_after,
         leaving: run.workflow.leaving_member().map(Member::label),

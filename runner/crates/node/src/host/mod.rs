@@ -2,22 +2,30 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::pipeline::{Failure, Finding, Interrupt};
+use runner_core::cluster::oracle::Forecast;
+use runner_core::pipeline::{Finding, Outcome};
 use runner_core::run_log::RunLog;
 use runner_policy::defaults::Defaults;
 
+pub use self::backend::{Announcer, Backend, LockHolder, RealBackend};
+pub use self::operator::Operator;
 pub use self::run_report::{RunOutline, RunReport};
-use crate::setup::trust::Trust;
+pub use self::signals::{Interruptible, Signals};
+use crate::connection::trust::Trust;
+use crate::member::installer::Installer;
 use crate::state::MemberState;
 
+mod backend;
+mod operator;
 mod run_report;
+mod signals;
 
 /// The program's settings and its terminal.
-#[async_trait(?Send)]
-pub trait Host: Signals + Sync {
+pub trait Host: Operator + Signals + Sync {
     fn defaults(&self) -> &Defaults;
+
+    fn get_backend(&self) -> &dyn Backend;
 
     fn say(&self, text: &str);
 
@@ -29,8 +37,26 @@ pub trait Host: Signals + Sync {
     /// Reports findings that belong to no run.
     fn report_findings(&self, findings: &[Finding]);
 
+    /// Shows what is being fetched or compiled.
+    fn report_progress(&self, text: &str);
+
+    /// Shows which policy applies, to an operator who is about to confirm a change.
+    fn report_policy_notes(&self, notes: &[Finding]);
+
+    /// Shows whether etcd would accept a change.
+    fn report_forecast(&self, forecast: Forecast);
+
+    /// Reports the success of a command that needed no run.
+    fn report_result(&self, outcome: Outcome, message: String, is_changed: bool);
+
+    /// Spells the commands in messages for this kind of node from now on. The first call counts.
+    fn note_installer(&self, installer: Installer);
+
+    /// Gives the commands in a problem the flags that lead to this cluster.
+    fn bind_commands(&self, problem: &mut Problem, endpoints: &[String], trust: &Trust);
+
     /// Returns a function that says things from another task.
-    fn announcer(&self) -> Box<dyn Fn(String) + Send + Sync>;
+    fn announcer(&self) -> Announcer;
 
     /// Returns the text with this invocation's flags in its commands.
     fn complete(&self, text: &str) -> String;
@@ -41,28 +67,6 @@ pub trait Host: Signals + Sync {
     /// Writes the record of a run that does not go through the pipeline, and sends its spans. Neither changes the exit status.
     fn keep_record(&self, state: &MemberState, log: &RunLog);
 
-    /// Tells the notifiers of this node's policy how such a run has ended.
-    async fn notify(&self, log: &RunLog, trust: Trust, endpoints: Vec<String>);
-
     /// Opens the output and the record of a run that goes through the pipeline.
     fn open_report(&self, run: RunOutline<'_>) -> Arc<dyn RunReport>;
-}
-
-/// Ctrl-C and its like. Each signal is meant for one run, or for the pause between two.
-#[async_trait(?Send)]
-pub trait Signals {
-    /// Returns the interrupt of a run that begins now.
-    fn listen(&self) -> Interrupt;
-
-    /// Ends a run within a command that goes on.
-    fn end_run(&self);
-
-    /// Ends a run, and fails if a signal came during it.
-    fn end_undisturbed_run(&self) -> Result<(), Failure>;
-
-    /// Fails if a signal came since the last run ended.
-    fn check_interrupt(&self) -> Result<(), Failure>;
-
-    /// Waits between two runs until a signal comes.
-    async fn wait_for_interrupt(&self);
 }

@@ -9,7 +9,7 @@ use runner_host::Recorder;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use crate::setup::trust::Trust;
+use crate::connection::trust::Trust;
 use crate::state::MemberState;
 
 /// What a report needs to know of its run.

@@ -9,8 +9,8 @@ use runner_policy::paths::absolute;
 use runner_tls::pki::{self, GivenFiles, Pki};
 
 use super::NodeMember;
+use crate::connection::trust::{Connection, Trust};
 use crate::host::Host;
-use crate::setup::trust::{Connection, Trust};
 use crate::state::StateDir;
 
 /// The names of the client certificates that kubeadm, and k3s and RKE2, keep beside the server's.

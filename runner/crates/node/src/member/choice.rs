@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use runner_launch::foreign::DEFAULT_PEER_URL;
 
 use super::node_member::{NodeMember, StartedBy};
-use crate::setup::launcher::ChosenLauncher;
-use crate::setup::member_setup::MemberSetup;
+use crate::member::launcher::ChosenLauncher;
+use crate::member::setup::MemberSetup;
 
 #[cfg(test)]
 mod tests;

@@ -9,16 +9,17 @@ use runner_launch::{Installation, listens_here};
 
 use super::NodeMember;
 use super::node_member::StartedBy;
+use crate::host::Host;
 
 /// Fails if the member answers although no etcd uses its data here.
-pub(crate) async fn check_runs_here(member: &NodeMember) -> Result<(), Failure> {
+pub(crate) async fn check_runs_here(member: &NodeMember, host: &dyn Host) -> Result<(), Failure> {
     let (Some(installation), Some(identity)) = (member.installation(), member.identity) else { return Ok(()) };
     let Some(listed) = member.read_stored_members().into_iter().find(|it| it.id == identity.member_id) else {
         return Ok(());
     };
     // The database of older 3.5 releases has no client URLs.
     let listed = Member { client_urls: [listed.client_urls, member.plan.client_urls.clone()].concat(), ..listed };
-    let cluster = member.config.cluster_without_quorum()?;
+    let cluster = member.config.connect_without_quorum(host)?;
     match find_original(&*cluster, &installation, identity, &listed, &member.plan.peer_urls).await {
         Some(url) => {
             check_data_not_moved(member, &url).await?;

@@ -10,10 +10,10 @@ use super::choice::{self, Candidate, Choice, GoneMember};
 use super::moved_data::follow_unit;
 use super::node_member::{NodeMember, StartedBy, list_labels};
 use super::supervisor::Supervisor;
+use crate::connection::trust::Connection;
 use crate::host::Host;
-use crate::setup::launcher::ChosenLauncher;
-use crate::setup::member_setup::MemberSetup;
-use crate::setup::trust::Connection;
+use crate::member::launcher::ChosenLauncher;
+use crate::member::setup::MemberSetup;
 use crate::state::StateDir;
 
 /// The members that a command may be about.

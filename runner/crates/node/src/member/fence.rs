@@ -48,7 +48,7 @@ impl NodeMember {
         if self.knows_its_removal() {
             return Err(refusal);
         }
-        let doubts = self.check_neighbours(installation.get_launcher(), ignored).await?;
+        let doubts = self.check_neighbours(installation.get_launcher(), ignored, host).await?;
         if !doubts.is_empty() {
             let text = format!("{} stays fenced: {}", self.plan.name, doubts.join("; "));
             return Err(Failure::refusal(Code::MemberFenced, text).hint(format!(

@@ -6,8 +6,8 @@ use runner_launch::{Installation, PodRestart};
 
 use super::NodeMember;
 use crate::host::Host;
-use crate::setup::launcher::ChosenLauncher;
-use crate::setup::member_setup::MemberSetup;
+use crate::member::launcher::ChosenLauncher;
+use crate::member::setup::MemberSetup;
 use crate::state::MemberRun;
 
 /// Returns the launcher with which runner starts the member of these runs, or `None` if something else does.
@@ -38,7 +38,7 @@ impl NodeMember {
             else {
                 continue;
             };
-            let corrected = match config.cluster_without_quorum().or_else(|_| self.config.cluster_without_quorum()) {
+            let corrected = match config.connect_without_quorum(host).or_else(|_| self.config.connect_without_quorum(host)) {
                 Ok(cluster) => installation.disable_bootstrap(&*cluster, &plan.client_urls, restart).await,
                 Err(failure) => Err(failure.problem),
             };

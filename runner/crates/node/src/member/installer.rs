@@ -9,7 +9,7 @@ use runner_policy::defaults::Defaults;
 
 use super::NodeMember;
 use super::supervisor::Supervisor;
-use crate::setup::launcher::ChosenLauncher;
+use crate::member::launcher::ChosenLauncher;
 
 /// With the plain path of admin.conf, kubeadm 1.37 asks the address of the node's default route, where no API server may listen.
 const JOIN_LINE_STEP: &str = "JOIN_ARGUMENTS are the words after `kubeadm join` in the line that a working node prints for \

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
-use runner_core::cluster::{Cluster as _, Version};
+use runner_core::cluster::Version;
 use runner_core::pipeline::{Failure, Identity, Launcher};
 use runner_core::refusal::Code;
 use runner_core::runner;
@@ -63,6 +63,7 @@ impl NodeMember {
         launcher: &dyn Launcher,
         caller: Caller,
         identity: Identity,
+        host: &dyn Host,
     ) -> Result<Option<String>, Failure> {
         let Some(installation) = self.installation() else { return Ok(None) };
         let Some(path) = installation.find_missing_starter() else { return Ok(None) };
@@ -70,7 +71,7 @@ impl NodeMember {
             matches!(caller, Caller::Start { names_data: true } | Caller::Init { names_data: true } | Caller::Join);
         let witness = if launcher.is_orphaned().await {
             Witness::OldPod
-        } else if is_confirmed || self.has_quorum(identity).await {
+        } else if is_confirmed || self.has_quorum(identity, host).await {
             Witness::Other
         } else {
             Witness::Nobody
@@ -90,8 +91,8 @@ impl NodeMember {
         starter.judge(caller).map(Some)
     }
 
-    async fn has_quorum(&self, identity: Identity) -> bool {
-        let Ok(cluster) = self.config.cluster_without_quorum() else { return false };
+    async fn has_quorum(&self, identity: Identity, host: &dyn Host) -> bool {
+        let Ok(cluster) = self.config.connect_without_quorum(host) else { return false };
         let endpoints = self.list_all_endpoints();
         let lists: FuturesUnordered<_> = endpoints.iter().map(|url| cluster.member_list(url)).collect();
         lists.any(|list| std::future::ready(list.is_ok_and(|list| list.cluster_id == identity.cluster_id))).await

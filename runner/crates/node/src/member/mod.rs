@@ -4,20 +4,25 @@ pub use node_member::NodeMember;
 
 pub mod certificates;
 mod choice;
+pub(crate) mod default_launcher;
 pub(crate) mod elsewhere;
 pub(crate) mod evidence;
 pub mod faults;
 mod fence;
 pub mod installed;
 pub mod installer;
+pub mod launcher;
 pub(crate) mod lost_starter;
 mod moved_data;
 pub(crate) mod node_member;
 pub mod own_cluster;
+pub mod planned;
 pub mod process;
 pub mod record;
 pub(crate) mod restart;
 pub mod seal;
+pub mod setup;
+pub(crate) mod stored_setup;
 pub mod supervisor;
 
 /// What to do with an etcd that runner does not start. The order matters.

@@ -9,7 +9,7 @@ use runner_launch::recovery::follow_own_unit;
 use super::NodeMember;
 use super::node_member::{open_database, read_identity};
 use crate::host::Host;
-use crate::setup::launcher::ChosenLauncher;
+use crate::member::launcher::ChosenLauncher;
 
 /// Gives the member its unit's folders. Fails if those have an older copy of the data: unlike a pod, a unit keeps running on its earlier
 /// folder after an edit.

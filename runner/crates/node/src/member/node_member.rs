@@ -19,10 +19,10 @@ use super::MANUAL_STEPS;
 use super::certificates::derive_trust;
 use super::installed::choose_launcher;
 use super::supervisor::{Action, Supervisor};
+use crate::connection::trust::Connection;
 use crate::host::Host;
-use crate::setup::launcher::ChosenLauncher;
-use crate::setup::member_setup::MemberSetup;
-use crate::setup::trust::Connection;
+use crate::member::launcher::ChosenLauncher;
+use crate::member::setup::MemberSetup;
 use crate::state::{MemberState, StateDir};
 
 /// What starts a member.

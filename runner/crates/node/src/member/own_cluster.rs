@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures::future::join_all;
-use runner_core::cluster::{Class, Cluster, Member, MemberId, MemberList};
+use runner_core::cluster::{Class, Member, MemberId, MemberList};
 use runner_core::diagnosis::{Command, Encounter, Holdings, Known, Lineage, MemberLog, RecoveryClient, Verdict, decide};
 use runner_core::pipeline::{Failure, JournalState, Outcome};
 use runner_core::runner;
@@ -12,10 +12,10 @@ use runner_recovery::{Recovery, read_holdings};
 
 use super::evidence::Evidence;
 use super::node_member::{NodeMember, StartedBy, list_labels, read_identity};
-use crate::discovery::discovered;
+use crate::connection::discovery::discovered;
+use crate::connection::trust::Connection;
 use crate::host::Host;
-use crate::setup::launcher::ChosenLauncher;
-use crate::setup::trust::Connection;
+use crate::member::launcher::ChosenLauncher;
 use crate::state::StateDir;
 
 /// What a command without endpoints finds on this node.
@@ -175,9 +175,9 @@ impl NodeMember {
     }
 
     /// Returns the known endpoints that answer for this cluster: an address may have gone to another one.
-    pub async fn find_endpoints(&self) -> Result<Vec<String>, Failure> {
-        let (client, id) = (self.config.trust.cluster()?, self.identity.map_or(0, |own| own.cluster_id));
-        client.expect_members(self.read_stored_members());
+    pub async fn find_endpoints(&self, host: &dyn Host) -> Result<Vec<String>, Failure> {
+        let (client, id) = (self.config.trust.connect(host)?, self.identity.map_or(0, |own| own.cluster_id));
+        client.etcd.expect_members(self.read_stored_members());
         let (mut errors, mut parted) = (Vec::new(), None);
         for urls in &self.list_endpoints() {
             let mut found = Vec::new();

@@ -7,27 +7,21 @@ use runner_launch::Installation;
 use runner_recovery::LocalMember;
 use runner_tls::pki;
 
-use crate::setup::member_setup::MemberSetup;
-use crate::setup::trust::Connection;
+use crate::host::Host;
+use crate::member::setup::MemberSetup;
 use crate::state::MemberState;
 
 /// Creates the launcher and the client of a member.
-pub(crate) fn connect(plan: &RunPlan, setup: &serde_json::Value) -> Result<LocalMember, Failure> {
+pub(crate) fn connect(plan: &RunPlan, setup: &serde_json::Value, host: &dyn Host) -> Result<LocalMember, Failure> {
     let config = MemberSetup::decode(setup)?;
     let trust = &config.trust;
     let user = trust.user.as_ref().filter(|user| user.password().is_ok()).map(|user| user.name().to_owned());
     let client_name = user.or_else(|| pki::read_common_name(trust.cert.as_ref()?));
-    Ok(LocalMember::new(plan.clone(), find_installation(&config)?, config.cluster_without_quorum()?, client_name))
+    Ok(LocalMember::new(plan.clone(), find_installation(&config)?, config.connect_without_quorum(host)?.etcd, client_name))
 }
 
 fn find_installation(config: &MemberSetup) -> Result<Installation, Failure> {
     config.launcher.installation().ok_or_else(|| Failure::bad_input("runner does not start this member"))
-}
-
-/// Lets the flags for the connection take the place of those in a journal's set-up.
-pub(crate) fn use_connection(setup: &mut serde_json::Value, connection: Connection<'_>) -> Result<(), Failure> {
-    setup["trust"] = serde_json::json!(connection(Some(&MemberSetup::decode(setup)?.trust)));
-    Ok(())
 }
 
 /// Writes a finished run, so that later commands know the member. Can be repeated.

@@ -10,6 +10,7 @@ use runner_recovery::{Recovery, StoredMember};
 use super::NodeMember;
 use super::lost_starter::{Caller, refuse_other_data_dir};
 use super::node_member::{open_database, read_members_in};
+use crate::host::Host;
 use crate::state::ClusterSearch;
 
 impl NodeMember {
@@ -19,10 +20,11 @@ impl NodeMember {
         launcher: &dyn Launcher,
         caller: Caller,
         ignored: &[String],
+        host: &dyn Host,
     ) -> Result<Vec<String>, Failure> {
         if let Some(refusal) = self.find_fence() {
             // The cluster that has removed the member gives better advice.
-            self.check_neighbours(launcher, ignored).await?;
+            self.check_neighbours(launcher, ignored, host).await?;
             return Err(refusal);
         }
         if !needs_start(launcher).await {
@@ -30,7 +32,7 @@ impl NodeMember {
         }
         // A join may not have written the file of its own learner yet.
         if self.find_unfinished_join().is_some_and(|run| run.adopted.is_none() && !run.promoted) {
-            return self.check_neighbours(launcher, ignored).await;
+            return self.check_neighbours(launcher, ignored, host).await;
         }
         if let Some(installation) = self.installation()
             && let Some(starter) = installation.find_starter_of_other_data().await
@@ -39,9 +41,11 @@ impl NodeMember {
         }
         let mut warnings = Vec::from_iter(self.check_restore_has_new_ids()?);
         // The neighbours come first, because the next check suggests to put a file back, and that would start the member.
-        warnings.extend(self.check_neighbours(launcher, ignored).await.map_err(|refusal| self.remember_recovery(refusal))?);
+        warnings.extend(
+            self.check_neighbours(launcher, ignored, host).await.map_err(|refusal| self.remember_recovery(refusal))?,
+        );
         if let Some(identity) = self.read_own_identity(launcher).await {
-            warnings.extend(self.check_lost_starter(launcher, caller, identity).await?);
+            warnings.extend(self.check_lost_starter(launcher, caller, identity, host).await?);
         }
         Ok(warnings)
     }
@@ -79,6 +83,7 @@ impl NodeMember {
         &self,
         launcher: &dyn Launcher,
         ignored: &[String],
+        host: &dyn Host,
     ) -> Result<Vec<String>, Failure> {
         let Some(identity) = self.read_own_identity(launcher).await else { return Ok(Vec::new()) };
         let (plan, installation) = (&self.plan, self.installation());
@@ -111,7 +116,7 @@ impl NodeMember {
         stored.removed = Vec::from_iter(database.and_then(|file| contents::read_removed(&file).ok()).unwrap_or_default());
         stored.left_behind.clone_from(&self.config.left_behind);
 
-        let cluster = self.config.cluster_without_quorum()?;
+        let cluster = self.config.connect_without_quorum(host)?;
         let is_unused = || staging.as_ref().is_some_and(Staging::is_unused_restore);
         // The log is read again, because a member that runs may have found its quorum in the meantime.
         if is_unused() && stored.is_remembered(&*cluster, ignored).await && is_unused() {

@@ -9,8 +9,8 @@ use runner_launch::{describe_seal, is_sealed};
 use runner_policy::defaults::Defaults;
 
 use super::NodeMember;
-use crate::setup::launcher::ChosenLauncher;
-use crate::setup::member_setup::MemberSetup;
+use crate::member::launcher::ChosenLauncher;
+use crate::member::setup::MemberSetup;
 use crate::state::StateDir;
 
 /// The running etcd may be the second starter's, and a pod's id depends on its file's name.

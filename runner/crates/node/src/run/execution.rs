@@ -14,9 +14,9 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::order::{Observers, RunOrder};
-use crate::host::{Host, RunOutline, RunReport};
-use crate::setup::launcher::locate_version_file;
-use crate::setup::member_setup::MemberSetup;
+use crate::host::{Host, Interruptible, RunOutline, RunReport};
+use crate::member::launcher::locate_version_file;
+use crate::member::setup::MemberSetup;
 use crate::state::MemberState;
 
 /// Starts the join of this node's member, resumes it or undoes it, and shows how that ended.
@@ -29,6 +29,10 @@ pub(crate) async fn execute_join(
     journal: Journal,
     host: &dyn Host,
 ) -> Result<Outcome, Failure> {
+    let mut kept = setup.clone();
+    large_settings::keep_apart(&mut kept.run.policy.plugins, state.folder());
+    let mut kept = kept.encode()?;
+
     let order = RunOrder::of_member(plan, setup, state);
     let report = order.open_report(journal.state().begun.as_ref().map(|begun| &begun.setup), host);
     let recorder = Some(order.start_recording(&*report));
@@ -38,13 +42,10 @@ pub(crate) async fn execute_join(
         None => report.get_sink(),
     };
     let observers = Observers { report: &report, sink, recorder };
-    let services = order.create_services(&Workflow::Join(join.clone()), session.as_ref(), observers, host.defaults())?;
+    let services = order.create_services(&Workflow::Join(join.clone()), session.as_ref(), observers, host)?;
     let launcher = build_launcher(setup, host);
-    let interrupt = host.listen();
+    let interrupt = host.listen(Interruptible::Join);
 
-    let mut kept = setup.clone();
-    large_settings::keep_apart(&mut kept.run.policy.plugins, state.folder());
-    let mut kept = kept.encode().unwrap_or_default();
     report.store_flags(&mut kept);
 
     let pipeline = Pipeline { plan: plan.clone(), services, interrupt, started: report.take_start_time() };
@@ -64,10 +65,15 @@ impl RunOrder<'_> {
         // The session's reporter stays unused, because a check writes nothing to Kubernetes.
         let session = self.open_session(false, &*report);
         let observers = Observers { report: &report, sink: report.get_sink(), recorder: None };
-        let services = self.create_services(&trial.to_workflow(), session.as_ref(), observers, host.defaults())?;
+        let services = self.create_services(&trial.to_workflow(), session.as_ref(), observers, host)?;
         let launcher = self.member.map(|setup| build_launcher(setup, host));
 
-        let pipeline = Pipeline { plan: self.plan.clone(), services, interrupt: host.listen(), started: Instant::now() };
+        let pipeline = Pipeline {
+            plan: self.plan.clone(),
+            services,
+            interrupt: host.listen(Interruptible::Join),
+            started: Instant::now(),
+        };
         let conclusion = pipeline.check(trial, launcher).await;
         report.flush();
         Ok(conclusion.outcome)
@@ -112,7 +118,7 @@ impl RunOrder<'_> {
         let report = self.open_report(None, host);
         let recorder = Some(self.start_recording(&*report));
         let observers = Observers { report: &report, sink: report.get_sink(), recorder };
-        let services = self.create_services(workflow, None, observers, host.defaults())?;
+        let services = self.create_services(workflow, None, observers, host)?;
         Ok((report, services))
     }
 
@@ -137,7 +143,7 @@ impl RunOrder<'_> {
 
 fn build_launcher(setup: &MemberSetup, host: &dyn Host) -> Arc<dyn Launcher> {
     let version_file = setup.run.plugin_cache.as_deref().and_then(locate_version_file);
-    setup.launcher.build(version_file, host.announcer())
+    host.get_backend().create_launcher(&setup.launcher, version_file, host.announcer())
 }
 
 async fn close(report: Arc<dyn RunReport>) {

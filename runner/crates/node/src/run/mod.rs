@@ -5,3 +5,5 @@ pub use order::RunOrder;
 
 mod execution;
 mod order;
+pub(crate) mod plugin_site;
+pub mod settings;

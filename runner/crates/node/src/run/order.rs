@@ -6,19 +6,18 @@ use std::sync::Arc;
 use runner_core::event::{Event, EventSink};
 use runner_core::pipeline::{Failure, Finding, RunPlan, Services};
 use runner_core::workflow::Workflow;
-use runner_etcd::{EtcdCluster, EtcdLock};
 use runner_host::Recorder;
 use runner_kubernetes::KubernetesSession;
 use runner_policy::Policy;
 use runner_policy::backups::open_backups;
-use runner_policy::defaults::Defaults;
 use runner_policy::site::PluginSite;
 
-use crate::host::RunReport;
-use crate::setup::certificates;
-use crate::setup::member_setup::MemberSetup;
-use crate::setup::run_settings::RunSettings;
-use crate::setup::trust::Trust;
+use crate::certificates::checks;
+use crate::connection::client::Client;
+use crate::connection::trust::Trust;
+use crate::host::{Host, LockHolder, RunReport};
+use crate::member::setup::MemberSetup;
+use crate::run::settings::RunSettings;
 use crate::state::MemberState;
 use crate::successor::platform::ControlPlane;
 
@@ -49,10 +48,10 @@ impl<'a> RunOrder<'a> {
     }
 
     /// Creates a client of the cluster. Does not connect yet.
-    pub fn create_client(self) -> Result<Arc<EtcdCluster>, Failure> {
+    pub fn connect(self, host: &dyn Host) -> Result<Client, Failure> {
         match self.member {
-            Some(member) => member.cluster(),
-            None => self.trust.cluster(),
+            Some(member) => member.connect(host),
+            None => self.trust.connect(host),
         }
     }
 
@@ -67,16 +66,16 @@ impl<'a> RunOrder<'a> {
         workflow: &Workflow,
         session: Option<&KubernetesSession>,
         Observers { report, sink, recorder }: Observers<'_>,
-        defaults: &Defaults,
+        host: &dyn Host,
     ) -> Result<Services, Failure> {
-        let (plan, settings) = (self.plan, self.settings);
-        let cluster = self.create_client()?;
+        let (plan, settings, defaults) = (self.plan, self.settings, host.defaults());
+        let client = self.connect(host)?;
         let (change, log_dir) = (workflow.change_kind(), self.locate_log_dir());
         for note in settings.policy.list_notes(change, log_dir.as_deref(), &defaults.distribution) {
             sink.emit(Event::now(note.to_event()));
         }
         let site = PluginSite {
-            cluster: Arc::clone(&cluster),
+            cluster: Arc::clone(&client.etcd),
             endpoints: plan.endpoints.clone(),
             tls: self.trust.tls(),
             kubeconfig: settings.kubeconfig.clone(),
@@ -95,15 +94,15 @@ impl<'a> RunOrder<'a> {
         let node_proof = self.member.and_then(|member| member.node_proof.as_ref());
         let platform = ControlPlane {
             nodes: session.map(KubernetesSession::open_platform),
-            cluster: Arc::clone(&cluster),
+            cluster: Arc::clone(&client.etcd),
             endpoint: settings.endpoint_check.clone(),
             successor: node_proof.map(|proof| proof.open(&plan.run)),
         };
         let for_notifiers = Arc::clone(report);
         Ok(Services {
-            backups: open_backups(&settings.policy.backups, &cluster),
-            lock: Arc::new(self.create_lock(workflow, &cluster)),
-            cluster,
+            backups: open_backups(&settings.policy.backups, &client.etcd),
+            lock: host.get_backend().create_lock(&client, self.describe_holder(workflow)),
+            cluster: client.cluster,
             policy: Arc::new(policy),
             complete_event: Arc::new(move |event| for_notifiers.complete_for_outside(event)),
             first_seen_file: Some(self.state.locate_first_seen()),
@@ -113,25 +112,21 @@ impl<'a> RunOrder<'a> {
         })
     }
 
-    fn create_lock(self, workflow: &Workflow, cluster: &Arc<EtcdCluster>) -> EtcdLock {
-        let holder = match workflow {
+    fn describe_holder(self, workflow: &Workflow) -> LockHolder {
+        let name = match workflow {
             Workflow::Remove(_) => format!("the removal of {}", self.plan.name),
             Workflow::Join(_) | Workflow::Promote(_) => self.plan.name.clone(),
         };
-        let lock = EtcdLock::new(Arc::clone(cluster), self.plan.run.clone(), holder);
-        match &self.settings.lock_prefix {
-            Some(prefix) => lock.with_prefix(prefix.clone()),
-            None => lock,
-        }
+        LockHolder { run: self.plan.run.clone(), name, prefix: self.settings.lock_prefix.clone() }
     }
 
     fn check_certificates(self) -> Vec<Finding> {
-        let Some(member) = self.member else { return certificates::findings(self.trust, None, &[], &self.plan.name) };
+        let Some(member) = self.member else { return checks::findings(self.trust, None, &[], &self.plan.name) };
         let mut trust = self.trust.clone();
         // Those of a check expire soon, on purpose.
         if let Some(temporary) = &member.certificates {
             trust.cert.take_if(|cert| cert.starts_with(temporary.folder.path()));
         }
-        certificates::findings(&trust, member.launcher.tls(), &member.launcher.tls_files(), &self.plan.name)
+        checks::findings(&trust, member.launcher.tls(), &member.launcher.tls_files(), &self.plan.name)
     }
 }

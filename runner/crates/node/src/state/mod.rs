@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use runner_core::pipeline::journal_failure;
 use runner_core::pipeline::{Beginning, Failure, Journal, JournalError, Peeked};
 use runner_core::runner;
+use runner_policy::defaults::Defaults;
+use runner_policy::paths::absolute;
 use runner_recovery::Recovery;
 
 mod history;
@@ -37,6 +39,15 @@ pub struct MemberState {
 }
 
 impl StateDir {
+    /// Returns the given directory, or else the default one.
+    pub fn locate(given: Option<PathBuf>, defaults: &Defaults) -> Result<Self, Failure> {
+        let path = match given {
+            Some(path) => path,
+            None => defaults.state_dir()?,
+        };
+        Ok(Self { path: absolute(path) })
+    }
+
     /// Returns the folder of the member of this name.
     pub fn member(&self, name: &str) -> MemberState {
         MemberState { folder: self.path.join(name) }

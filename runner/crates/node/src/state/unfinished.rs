@@ -7,7 +7,7 @@ use runner_recovery::Recovery;
 use serde::Serialize;
 
 use super::StateDir;
-use crate::setup::member_setup::MemberSetup;
+use crate::member::setup::MemberSetup;
 
 /// An unfinished run of this node.
 #[derive(Serialize)]

@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use super::api_servers::{ApiServer, Endpoint, judge};
 use super::old_node::find_node_name;
 use super::own_node::read_api_port;
-use crate::urls::is_loopback;
+use crate::connection::urls::is_loopback;
 
 /// How long the check may delay a removal. The API server is often away while etcd is unwell.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);

@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::old_node::OldNode;
 use super::own_node::{OwnManifests, describe_missing_files};
+use crate::member::stored_setup::replace_proof_terms;
 
 /// The kubelet waits for up to five minutes before it restarts a container that has crashed.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(6 * 60);
@@ -114,10 +115,8 @@ impl OwedProof {
     /// Writes this proof's terms to the journal if it has others, so that `runner resume` keeps a later waiver or pause.
     pub(crate) fn record_terms(&self, journal: &mut Journal) -> Result<(), Failure> {
         let Some(mut beginning) = journal.state().begun.clone() else { return Ok(()) };
-        let terms = serde_json::to_value(&self.terms).unwrap_or_default();
-        match beginning.setup.pointer_mut("/nodeProof/terms") {
-            Some(recorded) if *recorded != terms => *recorded = terms,
-            _ => return Ok(()),
+        if !replace_proof_terms(&mut beginning.setup, &self.terms) {
+            return Ok(());
         }
         journal.write(Record::Begun(Box::new(beginning))).map_err(|error| Failure::bad_input(error.to_string()))
     }

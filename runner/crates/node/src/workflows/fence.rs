@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+use crate::connection::trust::Connection;
 use crate::host::Host;
 use crate::member::NodeMember;
 use crate::member::evidence::Evidence;
-use crate::setup::trust::Connection;
 use crate::state::StateDir;
 
 /// Shorter than the time that a kubelet or systemd usually takes to start etcd again.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use runner_core::Problem;
 use runner_core::close::record_founding;
 use runner_core::cluster::remedy::{Only, Remedy};
-use runner_core::cluster::{Cluster as _, MemberId, MemberList, Version};
+use runner_core::cluster::{MemberId, MemberList, Version};
 use runner_core::human;
 use runner_core::pipeline::adoption::incomplete;
 use runner_core::pipeline::{
@@ -23,16 +23,17 @@ use runner_policy::paths::absolute;
 use runner_tls::pki::Pki;
 
 use super::start;
-use crate::host::Host;
+use crate::connection::client::{ClientSettings, Login};
+use crate::connection::trust::{Trust, pki_failure};
+use crate::host::{Host, Interruptible};
 use crate::member::NodeMember;
 use crate::member::evidence::Evidence;
 use crate::member::installed::warn_uncorrected;
+use crate::member::launcher::ChosenLauncher;
 use crate::member::lost_starter::Caller;
 use crate::member::node_member::{StartedBy, list_labels};
-use crate::setup::launcher::ChosenLauncher;
-use crate::setup::member_setup::MemberSetup;
-use crate::setup::planned::Planned;
-use crate::setup::trust::{Trust, pki_failure};
+use crate::member::planned::Planned;
+use crate::member::setup::MemberSetup;
 use crate::state::{MemberState, StateDir};
 
 const DATA_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -169,7 +170,9 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             host.say(&format!("made {}", made.display()));
         }
     }
-    let cluster = trust().client()?.with_peer_tls(chosen.as_peer());
+    let cluster = host
+        .get_backend()
+        .create_client(ClientSettings { peer_tls: chosen.as_peer(), ..ClientSettings::new(&trust(), Login::Required) })?;
     if let Some(warning) = launcher.version().and_then(|text| Version::parse(&text)?.warn_if_untested()) {
         host.warn(&warning);
     }
@@ -184,7 +187,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     };
     let mut log = RunLog::start(plan.run.clone(), RunKind::Init, planned.name.clone());
     let found = async {
-        let interrupt = host.listen();
+        let interrupt = host.listen(Interruptible::Join);
         let began = tokio::time::Instant::now();
         log.start_step(Step::StartMember, &format!("starting {}", planned.name));
         let started = match &mut earlier {
@@ -204,7 +207,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         let client = planned.client_urls.first().cloned().unwrap_or_default();
         let setup = MemberSetup::of(trust(), chosen.clone());
         if let Err(failure) =
-            wait_until_serving(launcher, &cluster, &client, start_timeout, &interrupt, AtRefusal::Wait).await
+            wait_until_serving(launcher, &*cluster, &client, start_timeout, &interrupt, AtRefusal::Wait).await
         {
             return Err(if has_data || started == Started::Already {
                 runs_on(&planned.name, failure)
@@ -230,7 +233,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         // After the journal, so that any later command finishes this if `init` is killed here.
         if let Some(installation) = &installation {
             log.start_step(Step::ForbidBootstrap, "making sure that a start without data bootstraps no second cluster");
-            let forbidden = installation.disable_bootstrap(&cluster, &planned.client_urls, PodRestart::IfSafe);
+            let forbidden = installation.disable_bootstrap(&*cluster, &planned.client_urls, PodRestart::IfSafe);
             let unfinished =
                 |failure: Failure| failure.hint("the cluster is bootstrapped: run the same command again to finish");
             match interrupt.undo.run_until_cancelled(forbidden).await {
@@ -241,7 +244,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
                 Some(Err(problem)) => warn_uncorrected(installation, problem, host),
                 Some(Ok(_)) => {}
             }
-            let serves = wait_until_serving(launcher, &cluster, &client, start_timeout, &interrupt, AtRefusal::Wait).await;
+            let serves = wait_until_serving(launcher, &*cluster, &client, start_timeout, &interrupt, AtRefusal::Wait).await;
             serves.map_err(|failure| runs_on(&planned.name, failure))?;
         }
         host.say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));

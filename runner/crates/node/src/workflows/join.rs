@@ -5,14 +5,14 @@ use runner_core::diagnosis::OldMembers;
 use runner_core::pipeline::{Failure, Journal, JournalState, Operation, Outcome, RunPlan, Trial};
 use runner_core::workflow::{Join, Workflow};
 
+use crate::connection::trust::Trust;
 use crate::host::Host;
 use crate::member::NodeMember;
 use crate::member::lost_starter::{Caller, warn_if_still_lost};
 use crate::member::restart::needs_start;
+use crate::member::setup::MemberSetup;
+use crate::run::settings::RunSettings;
 use crate::run::{RunOrder, execute_join};
-use crate::setup::member_setup::MemberSetup;
-use crate::setup::run_settings::RunSettings;
-use crate::setup::trust::Trust;
 use crate::state::MemberState;
 
 /// A join with checked arguments and files, ready to run.
@@ -74,7 +74,7 @@ impl Prepared {
 /// Makes the check before a start if the join will take over the member in the data directory. Returns whether it will.
 async fn check_takeover(member: &NodeMember, host: &dyn Host) -> Result<bool, Failure> {
     let Some(installation) = member.installation() else { return Ok(false) };
-    let (launcher, cluster) = (installation.get_launcher(), member.config.cluster_without_quorum()?);
+    let (launcher, cluster) = (installation.get_launcher(), member.config.connect_without_quorum(host)?);
     let Some(own) = member.read_own_identity(launcher).await else { return Ok(false) };
     installation.check_sees_certificate().await.map_err(|problem| problem.into_failure(Outcome::BadInput))?;
     if !needs_start(launcher).await && installation.find_missing_starter().is_none() {
@@ -86,7 +86,7 @@ async fn check_takeover(member: &NodeMember, host: &dyn Host) -> Result<bool, Fa
     if view.is_ok_and(|view| view.cluster_id != own.cluster_id || !has_member(&view)) {
         return Ok(false);
     }
-    member.check_start(launcher, Caller::Join, &[]).await?.iter().for_each(|warning| host.warn(warning));
+    member.check_start(launcher, Caller::Join, &[], host).await?.iter().for_each(|warning| host.warn(warning));
     Ok(true)
 }
 
@@ -111,7 +111,14 @@ pub(crate) async fn execute_run(
     let member = NodeMember::open(plan, setup.clone(), state.clone(), run.clone(), host).await;
     // A resumed join begins by starting its member.
     if operation == Operation::Resume && run.start_intended && !run.undo_intended {
-        let checked = member.check_start(&*setup.launcher.build(None, host.announcer()), Caller::Resume, &[]).await;
+        let checked = member
+            .check_start(
+                &*host.get_backend().create_launcher(&setup.launcher, None, host.announcer()),
+                Caller::Resume,
+                &[],
+                host,
+            )
+            .await;
         for warning in checked.map_err(|refusal| refusal.with_outcome(Outcome::Stuck))? {
             host.warn(&warning);
         }
@@ -130,7 +137,7 @@ async fn execute(
     let NodeMember { plan, config: setup, state, .. } = member;
     let endpoints = [plan.client_urls.clone(), plan.endpoints.clone()].concat();
     let outcome = execute_join(operation, plan, join, setup, state, journal, host).await?;
-    if let (Outcome::Joined | Outcome::StandingBy, Ok(cluster)) = (outcome, setup.cluster_without_quorum())
+    if let (Outcome::Joined | Outcome::StandingBy, Ok(cluster)) = (outcome, setup.connect_without_quorum(host))
         && let Ok(old) = OldMembers::read_first(&*cluster, &endpoints).await
     {
         old.take_off_succeeded(&*cluster).await;

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use runner_core::change::ChangeKind;
 use runner_core::pipeline::{Failure, Finding, Interrupt, Outcome, Platform, RunLimits, RunPlan, Trial};
 use runner_core::policy_keys::StoredEntry;
 use runner_core::workflow::{Promotion, Removal, Workflow};
@@ -13,12 +14,12 @@ use runner_policy::set::{Files, PolicySet};
 use runner_policy::site::PluginSite;
 use runner_supply::ProgressFn;
 
-use crate::discovery::EndpointSearch;
+use crate::connection::discovery::EndpointSearch;
+use crate::connection::trust::Trust;
 use crate::host::Host;
 use crate::run::RunOrder;
-use crate::setup::plugin_site::open_quiet_site;
-use crate::setup::run_settings::RunSettings;
-use crate::setup::trust::Trust;
+use crate::run::plugin_site::open_quiet_site;
+use crate::run::settings::RunSettings;
 use crate::state::MemberState;
 
 /// The connection to a cluster, and the policies under which this machine changes its members.
@@ -42,24 +43,29 @@ pub struct ManagedCluster {
 
 impl ManagedCluster {
     /// Whether this node's policy has any rules.
-    pub fn has_policy(&self) -> bool {
+    pub(crate) fn has_policy(&self) -> bool {
         self.policies.sources.own.has_rules()
     }
 
+    /// Shows which policy applies and which plugins are not asked, to an operator who is about to confirm this change.
+    pub(crate) fn report_policy(&self, change: ChangeKind, host: &dyn Host) {
+        host.report_policy_notes(&self.policies.sources.own.list_notes(change, None, &self.defaults.distribution));
+    }
+
     /// Finds the cluster's endpoints.
-    pub async fn find(&mut self) -> Result<(), Failure> {
-        let found = self.search.find(self.kubernetes.as_ref()).await?;
+    pub(crate) async fn find(&mut self, host: &dyn Host) -> Result<(), Failure> {
+        let found = self.search.find(self.kubernetes.as_ref(), host).await?;
         (self.endpoints, self.notes) = (found.endpoints, found.notes);
         Ok(())
     }
 
     /// Returns where the plugins run outside of a run.
-    pub fn open_site(&self, endpoints: Vec<String>) -> Result<PluginSite, Failure> {
-        open_quiet_site(&self.trust, endpoints, self.kubernetes.as_ref(), &self.defaults)
+    pub(crate) fn open_site(&self, endpoints: Vec<String>, host: &dyn Host) -> Result<PluginSite, Failure> {
+        open_quiet_site(&self.trust, endpoints, self.kubernetes.as_ref(), host)
     }
 
     /// Returns the same under today's policies, or `None` if they have not changed. See [`PolicySet::refresh`].
-    pub async fn refresh(
+    pub(crate) async fn refresh(
         &self,
         stored: &[StoredEntry],
         files: Files,
@@ -70,18 +76,18 @@ impl ManagedCluster {
     }
 
     /// Returns the limits of a run.
-    pub fn get_limits(&self) -> RunLimits {
+    pub(crate) fn get_limits(&self) -> RunLimits {
         // The run follows a stored gate itself, and so notices its deletion.
         RunLimits { gate: self.policies.sources.own.limits.gate, ..self.policies.limits }
     }
 
     /// Runs only the checks and the policy of a change.
-    pub async fn dry_run(&self, plan: &RunPlan, workflow: Workflow, host: &dyn Host) -> Result<Outcome, Failure> {
+    pub(crate) async fn dry_run(&self, plan: &RunPlan, workflow: Workflow, host: &dyn Host) -> Result<Outcome, Failure> {
         self.to_order(plan, &self.to_settings()).check(Trial::DryRun(workflow), host).await
     }
 
     /// Promotes the plan's learner. A watcher brings its own `platform`. `listen` is called right before the run.
-    pub async fn promote(
+    pub(crate) async fn promote(
         &self,
         plan: &RunPlan,
         promotion: Promotion,
@@ -94,7 +100,7 @@ impl ManagedCluster {
     }
 
     /// Removes a member. `listen` is called right before the run.
-    pub async fn remove(
+    pub(crate) async fn remove(
         &self,
         plan: &RunPlan,
         removal: Removal,

@@ -14,8 +14,9 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::setup::trust::Trust;
-use crate::urls::endpoint;
+use crate::connection::client::{Client, ClientSettings, Login};
+use crate::connection::trust::Trust;
+use crate::connection::urls::endpoint;
 
 /// How many clusters make their handshakes at once. With many more, calls would time out on this side.
 const MAX_BUSY_CLUSTERS: usize = 16;
@@ -91,7 +92,8 @@ async fn read(entry: &ClusterEntry, trust: &Trust) -> Result<Diagnosis, Failure>
         Some(CertificateFile { not_after: pki::end_of(&path).ok()?, renewal: String::new(), path, is_ca })
     });
     let known = Known { endpoints, certificates: certificates.collect(), ..Known::default() };
-    Ok(diagnose_briefly(&trust.client()?, &known).await)
+    let client = Client::new(ClientSettings::new(trust, Login::Required))?;
+    Ok(diagnose_briefly(&*client, &known).await)
 }
 
 fn summarize(diagnosis: &Diagnosis) -> ClusterLine {

@@ -8,10 +8,10 @@ use runner_core::pipeline::{Discard, Failure, Identity, JournalState, Operation,
 use runner_launch::StaticPodLauncher;
 
 use super::join::execute_run;
+use crate::connection::trust::Trust;
 use crate::host::Host;
-use crate::setup::launcher::ChosenLauncher;
-use crate::setup::member_setup::MemberSetup;
-use crate::setup::trust::Trust;
+use crate::member::launcher::ChosenLauncher;
+use crate::member::setup::MemberSetup;
 use crate::state::MemberState;
 
 /// The files that a run with these settings has made.

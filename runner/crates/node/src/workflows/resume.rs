@@ -10,10 +10,10 @@ use runner_policy::resumption::GivenPolicy;
 
 use super::join::execute_run;
 use super::reset::{RunFiles, print_notice};
+use crate::connection::urls::endpoint;
 use crate::host::Host;
-use crate::setup::member_setup::MemberSetup;
+use crate::member::setup::MemberSetup;
 use crate::state::{MemberState, StateDir};
-use crate::urls::endpoint;
 
 /// Which run is meant.
 pub struct WhichRun {

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use runner_core::cluster::{Class, Cluster as _, Member, MemberId};
+use runner_core::cluster::{Class, Member, MemberId};
 use runner_core::pipeline::{
     DataDir, Failure, FromData, JournalState, Launcher, Outcome, RunPlan, Running, start_from_data,
 };
@@ -14,17 +14,17 @@ use runner_launch::recovery::find_hold;
 use runner_launch::{ExitLog, Installation};
 use tokio::time::{Instant, sleep};
 
-use crate::host::Host;
+use crate::connection::trust::Connection;
+use crate::host::{Host, Interruptible};
 use crate::member::NodeMember;
 use crate::member::elsewhere::check_runs_here;
 use crate::member::evidence::Evidence;
 use crate::member::faults::find_damage;
+use crate::member::launcher::ChosenLauncher;
 use crate::member::lost_starter::{Caller, warn_if_still_lost};
 use crate::member::node_member::{StartedBy, read_identity};
+use crate::member::setup::MemberSetup;
 use crate::member::supervisor::Action;
-use crate::setup::launcher::ChosenLauncher;
-use crate::setup::member_setup::MemberSetup;
-use crate::setup::trust::Connection;
 use crate::state::{MemberState, StateDir};
 
 mod restored;
@@ -72,7 +72,7 @@ pub async fn run(folder: &StateDir, order: StartOrder<'_>, host: &dyn Host) -> R
         state.refuse_during_recovery()?;
         member.check_can(Action::Start).map_err(|failure| evidence.explain(failure))?;
         settings::update(member, &order, host).await?;
-        check_data_is_here(member).await?;
+        check_data_is_here(member, host).await?;
         if order.unfences {
             member.unfence(&order.ignored_members, host).await?;
         }
@@ -112,7 +112,7 @@ async fn check_has_data(launcher: &ChosenLauncher, name: &str) -> Result<(), Fai
 }
 
 /// Fails if this machine is a copy of the member's, or if a recovery with another state folder has put the data on hold.
-async fn check_data_is_here(member: &NodeMember) -> Result<(), Failure> {
+async fn check_data_is_here(member: &NodeMember, host: &dyn Host) -> Result<(), Failure> {
     if let Some(hold) = member.data_dir().and_then(|data_dir| find_hold(&data_dir)) {
         return Err(Failure::bad_input(format!(
             "etcd does not start while {} is there: a recovery is unfinished",
@@ -121,7 +121,7 @@ async fn check_data_is_here(member: &NodeMember) -> Result<(), Failure> {
         .hint(format!("run {} with the --state-dir of that recovery", runner!("resume").mentioned()))
         .hint("only if that state directory is lost, and the directory `member` is beside the file, remove the file"));
     }
-    check_runs_here(member).await
+    check_runs_here(member, host).await
 }
 
 /// Starts a member that another tool's file starts, from whatever data it has.
@@ -152,8 +152,9 @@ async fn start(
     config.launcher = config.launcher.follow_own_manifest();
     let member = NodeMember::open(plan, config, state, run, host).await;
     let NodeMember { plan, config, .. } = &member;
-    let (name, cluster) = (&plan.name, config.cluster_without_quorum()?);
-    let (launcher, installation) = (config.launcher.build(None, host.announcer()), member.installation());
+    let (name, cluster) = (&plan.name, config.connect_without_quorum(host)?);
+    let (launcher, installation) =
+        (host.get_backend().create_launcher(&config.launcher, None, host.announcer()), member.installation());
     let (caller, ignored) = (Caller::Start { names_data: order.current_data.is_some() }, &order.ignored_members);
     // Only the kubelet can start another tool's pod, and it does so by itself.
     let pod = installation.as_ref().filter(|it| config.is_adopted && matches!(it, Installation::StaticPod(_)));
@@ -161,7 +162,7 @@ async fn start(
     if let Some(pod) = pod {
         let hint = format!("the kubelet starts this member by itself: to prevent that, {}", pod.manual_stop());
         let explain = |refusal: Failure| if pod.find_tombstone().is_some() { refusal } else { refusal.hint(hint) };
-        let warnings = member.check_start(&*launcher, caller, ignored).await.map_err(explain)?;
+        let warnings = member.check_start(&*launcher, caller, ignored, host).await.map_err(explain)?;
         warnings.iter().for_each(|warning| host.warn(warning));
     }
     let lost_starter = installation.as_ref().and_then(Installation::find_missing_starter);
@@ -171,7 +172,7 @@ async fn start(
         true => host.say(&format!("started {name} from its data in {}", launcher.data_dir_path().display())),
         false => host.say(&format!("{name} is already running")),
     }
-    let interrupt = host.listen();
+    let interrupt = host.listen(Interruptible::Join);
     let client = plan.client_urls.first().cloned().unwrap_or_default();
     let mut served = wait_until_serving(&*launcher, &*cluster, &client, order.timeout, &interrupt, AtRefusal::Fail).await;
     if let (Err(failure), Some(installation)) = (&served, &installation)
@@ -217,7 +218,7 @@ async fn start(
         }
     }
     // Members that start together do not see each other before.
-    if member.check_neighbours(&*launcher, ignored).await.is_err() {
+    if member.check_neighbours(&*launcher, ignored, host).await.is_err() {
         host.warn(&format!(
             "another cluster seems to run on the nodes that {name} knows, so clients may see different data; run {} now",
             runner!("status")
@@ -279,9 +280,9 @@ pub(crate) async fn from_data(
 ) -> Result<bool, Failure> {
     let (state, installation) = (&member.runs.first().cloned().unwrap_or_default(), member.installation());
     let (path, name, installation) = (launcher.data_dir_name(), &member.plan.name, installation.as_ref());
-    let warnings = member.check_start(launcher, caller, ignored_members).await?;
+    let warnings = member.check_start(launcher, caller, ignored_members, host).await?;
 
-    match start_from_data(launcher, &*member.config.cluster_without_quorum()?, &member.plan, state).await? {
+    match start_from_data(launcher, &*member.config.connect_without_quorum(host)?, &member.plan, state).await? {
         FromData::Started => {
             for warning in warnings {
                 host.warn(&warning);

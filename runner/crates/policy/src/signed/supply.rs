@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use runner_config::policy::Spec;
 use runner_config::trust::TrustEntry;
 use runner_core::Problem;
-use runner_core::pipeline::Failure;
+use runner_core::pipeline::{Failure, Outcome};
 use runner_core::policy_keys::{StoredPolicy, refuse_stored};
 use runner_supply::{Bundle, PolicyBundle, ProgressFn, Reference, SignedPolicy, Store, SupplyError, UnverifiedPolicy};
 
@@ -66,8 +66,21 @@ impl PolicySupply {
         }
     }
 
+    /// Does the same for a policy that an operator has named, and says what to do if that fails.
+    pub async fn obtain_named(&self, reference: &Reference, progress: ProgressFn<'_>) -> Result<Obtained, Failure> {
+        self.obtain(reference, progress).await.map_err(|obstacle| {
+            let mut failure = obstacle.explain(reference);
+            if failure.outcome == Outcome::Unreachable && reference.digest.is_none() {
+                let offer =
+                    |kept: Reference| format!("this machine has {kept}; with that whole reference, it needs no registry");
+                failure.hints.splice(0..0, self.list_kept_with_tag(reference).into_iter().map(offer));
+            }
+            failure
+        })
+    }
+
     /// Lists the versions that the store has under this reference's tag. Only the registry knows which one has the tag today.
-    pub fn list_kept_with_tag(&self, reference: &Reference) -> Vec<Reference> {
+    fn list_kept_with_tag(&self, reference: &Reference) -> Vec<Reference> {
         let Ok(Ok(Some(store))) = self.locate_store().map(|path| Store::open(&path)) else { return Vec::new() };
         let mut kept = UnverifiedPolicy::list_references(&store, reference);
         kept.retain(|kept| kept.tag == reference.tag);

@@ -38,7 +38,7 @@ pub(super) fn complete_record(path: &Path, record: &mut StoredRecord) -> io::Res
     let state = &peeked.state;
     let Some(Beginning { plan, setup, .. }) = &state.begun else { return Ok(()) };
     let summary = &mut record.summary;
-    summary.gate.get_or_insert(plan.gate.into());
+    summary.gate.get_or_insert(plan.limits.gate.into());
     if summary.labels.is_empty() {
         summary.labels = serde_json::from_value(setup["pluginInput"]["labels"].clone()).unwrap_or_default();
     }

@@ -106,7 +106,7 @@ fn it_is_made_again_if_it_became_too_old_in_the_queue() {
 #[test]
 fn it_is_made_again_if_it_became_too_old_during_the_wait_for_an_approval() {
     let mut world = World::of(VERSIONS[3], 3, Faults::none());
-    world.plan_mut().timeouts.approval = Duration::from_secs(7200);
+    world.plan_mut().limits.timeouts.approval = Duration::from_secs(7200);
     let kept = careful(&mut world, Duration::from_secs(30));
     let wait = Verdict::Wait { reason: "the ticket is open".to_owned(), retry_after: Some(Duration::from_secs(3600)) };
     world.verdicts().promotion.lock().unwrap().push(wait);

@@ -159,7 +159,7 @@ fn silent_api_server_only_costs_the_labels() {
 fn plugin_is_not_asked_before_it_is_due_and_not_after_the_time_is_over() {
     for (retry_seconds, questions) in [(60, 10), (3600, 1)] {
         let mut world = World::of(VERSIONS[3], 3, Faults::none());
-        world.plan_mut().timeouts.approval = Duration::from_secs(570);
+        world.plan_mut().limits.timeouts.approval = Duration::from_secs(570);
         let wait =
             Verdict::Wait { reason: "the ticket is open".to_owned(), retry_after: Some(Duration::from_secs(retry_seconds)) };
         world.verdicts().promotion.lock().unwrap().extend(std::iter::repeat_n(wait, 20));

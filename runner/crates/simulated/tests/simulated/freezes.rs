@@ -95,7 +95,7 @@ impl Way {
             Self::Remove => world.choose_removal(member, RemovalCondition::Always),
             Self::Resume => {
                 let usual = world.plan().clone();
-                (world.plan_mut().timeouts.approval, world.plan_mut().on_approval_timeout) =
+                (world.plan_mut().limits.timeouts.approval, world.plan_mut().limits.on_approval_timeout) =
                     (Duration::ZERO, OnApprovalTimeout::Leave);
                 delay_approval(&world, 1);
                 assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Stuck);
@@ -201,7 +201,7 @@ fn play(way: Way, freeze: Option<Freeze>, is_overridden: bool) -> (Vec<Outcome>,
     let wait = freeze.and_then(Freeze::wait);
     match wait {
         Some(Wait::Approval) => delay_approval(&world, 20),
-        Some(Wait::Gate) => world.plan_mut().gate.stability = Duration::from_secs(20),
+        Some(Wait::Gate) => world.plan_mut().limits.gate.stability = Duration::from_secs(20),
         Some(Wait::Lock) => {}
         None => freeze.iter().for_each(|freeze| freeze.begin(&frozen, &simulation, is_overridden)),
     }
@@ -335,7 +335,8 @@ fn a_deleted_policy_ends_the_wait_for_its_approval() {
 #[test]
 fn a_replacement_that_is_resumed_after_its_removal_asks_the_stored_promotion_rules() {
     let mut world = Way::ReplaceDown.set_up();
-    (world.plan_mut().timeouts.approval, world.plan_mut().on_approval_timeout) = (Duration::ZERO, OnApprovalTimeout::Leave);
+    (world.plan_mut().limits.timeouts.approval, world.plan_mut().limits.on_approval_timeout) =
+        (Duration::ZERO, OnApprovalTimeout::Leave);
     delay_approval(&world, 1);
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Stuck);
     let judges = Verdicts { promotion: vec![Verdict::Reject { reason: "no".to_owned() }].into(), ..Verdicts::default() };

@@ -228,7 +228,7 @@ fn an_undo_is_recorded_and_a_refusal_is_not() {
 #[test]
 fn two_watchers_notice_another_tools_removal_once_and_leave_a_slow_join_alone() {
     let mut world = World::of(VERSION, 4, Faults::none());
-    world.plan_mut().gate.stability = Duration::from_secs(40);
+    world.plan_mut().limits.gate.stability = Duration::from_secs(40);
     let (simulation, endpoints) = (&world.simulation, &world.plan().endpoints);
     let watch =
         async |name| watch_until_promotion(&mut world.beside(name), want_voters(1), None, Duration::from_secs(900)).await;

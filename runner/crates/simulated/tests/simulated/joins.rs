@@ -56,7 +56,7 @@ fn a_cluster_that_has_just_begun_is_waited_for() {
     // But the run does not wait for ever.
     let mut never =
         World::new(Simulation::builder().version("3.6.16").voters(1).undecided(Duration::from_secs(3600)).seed(7));
-    never.plan_mut().timeouts.start = Duration::from_secs(5);
+    never.plan_mut().limits.timeouts.start = Duration::from_secs(5);
     let conclusion = virtually(never.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::TimedOut, "{conclusion:?}");
     assert!(!never.must_be_whole("never decided"));
@@ -232,7 +232,7 @@ fn a_plugin_that_refuses_is_obeyed() {
 #[test]
 fn a_plugin_that_never_approves_runs_out_of_time() {
     let mut world = World::of("3.5.35", 1, Faults::none());
-    world.plan_mut().timeouts.approval = Duration::from_secs(5);
+    world.plan_mut().limits.timeouts.approval = Duration::from_secs(5);
     let wait = Verdict::Wait { reason: "the moon is wrong".to_owned(), retry_after: None };
     world.verdicts().promotion.lock().unwrap().extend(vec![wait; 10_000]);
     let conclusion = virtually(world.run(Operation::Join));
@@ -278,7 +278,7 @@ fn a_learner_of_before_that_stalls_is_to_be_added_anew() {
 #[test]
 fn somebody_elses_learner_is_waited_for_or_refused() {
     let mut world = World::of("3.5.35", 3, Faults::none());
-    world.plan_mut().timeouts.learner_slot = Duration::from_secs(20);
+    world.plan_mut().limits.timeouts.learner_slot = Duration::from_secs(20);
     let conclusion = virtually(async {
         world.simulation.incident(Incident::RivalAdds);
         world.run(Operation::Join).await
@@ -288,7 +288,7 @@ fn somebody_elses_learner_is_waited_for_or_refused() {
     assert!(!world.must_be_whole("a rival's learner"));
 
     let mut world = World::of("3.5.35", 3, Faults::none());
-    world.plan_mut().stale_learner = StaleLearner::Fail;
+    world.plan_mut().limits.stale_learner = StaleLearner::Fail;
     let conclusion = virtually(async {
         world.simulation.incident(Incident::RivalAdds);
         world.run(Operation::Join).await

@@ -25,7 +25,7 @@ fn add(faults: Faults, nth: usize) -> u64 {
 fn a_short_time_for_the_undo_does_not_keep_a_run_from_its_end() {
     let first = add(Faults::none(), 1);
     let mut world = world(Faults::none());
-    world.plan_mut().timeouts.undo = Duration::from_secs(5);
+    world.plan_mut().limits.timeouts.undo = Duration::from_secs(5);
     virtually(async {
         assert!(world.run_until_crash(Operation::Join, first, Moment::Before).await.is_none());
         let end = world.run(Operation::Rollback).await;

@@ -18,7 +18,7 @@ fn joins(world: &World, context: &str) {
 fn it_may_have_to_be_steady_for_longer_than_it_may_stand_still() {
     for (writes, minutes) in [(0, 2), (200, 2), (0, 20), (200, 20)] {
         let mut world = World::new(Simulation::builder().version("3.7.3").voters(3).write_rate(writes).seed(7));
-        world.plan_mut().gate.stability = minutes * MINUTE;
+        world.plan_mut().limits.gate.stability = minutes * MINUTE;
         joins(&world, &format!("{writes} writes, steady for {minutes} min"));
     }
 }
@@ -30,7 +30,7 @@ fn the_time_for_plugins_is_not_its_own() {
         let faults = Faults::none().when(When::After(15 * MINUTE), Incident::MoveLeader(None));
         let mut world =
             World::new(Simulation::builder().version("3.7.3").voters(3).write_rate(writes).faults(faults).seed(7));
-        world.plan_mut().timeouts.approval = 120 * MINUTE;
+        world.plan_mut().limits.timeouts.approval = 120 * MINUTE;
         let wait = Verdict::Wait { reason: "not yet".to_owned(), retry_after: Some(Duration::from_secs(1)) };
         world.verdicts().promotion.lock().unwrap().extend(vec![wait; 20 * 60]);
         joins(&world, &format!("{writes} writes"));
@@ -67,7 +67,7 @@ fn it_may_not_stand_still_shortly_before_the_end() {
         .when(When::After(Duration::from_secs(30)), Incident::CatchUpRate(0))
         .when(When::After(Duration::from_secs(32)), Incident::WriteRate(0));
     let mut world = World::new(Simulation::builder().version("3.7.3").voters(3).write_rate(5).faults(faults).seed(7));
-    world.plan_mut().gate.stability = 10 * MINUTE;
+    world.plan_mut().limits.gate.stability = 10 * MINUTE;
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::TimedOut, "{conclusion:?}");
     assert!(world.simulation.elapsed() < 3 * MINUTE && world.simulation.at_baseline(), "{conclusion:?}\n{}", world.story());
@@ -80,7 +80,7 @@ fn a_time_without_a_look_does_not_count() {
     let (hidden, shown) = (Duration::from_secs(65), Duration::from_secs(110));
     let faults = Faults::none().when(When::After(hidden), Incident::Hide(voters)).when(When::After(shown), Incident::Show);
     let mut world = World::new(Simulation::builder().version("3.7.3").voters(3).faults(faults).seed(7));
-    world.plan_mut().gate.stability = 2 * MINUTE;
+    world.plan_mut().limits.gate.stability = 2 * MINUTE;
     joins(&world, "out of sight for 45 s");
     let vote = world.simulation.mutations().into_iter().find(|change| change.kind == MutationKind::Promoted);
     assert!(vote.expect("it has a vote").at > shown + 2 * MINUTE, "{}", world.story());

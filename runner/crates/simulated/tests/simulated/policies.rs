@@ -154,8 +154,8 @@ fn an_expired_waiver_is_told_and_does_not_count() {
 /// A world in which the promotion is not approved in time, and the policy leaves the learner as it is.
 fn left() -> World {
     let mut world = World::of("3.5.35", 3, Faults::none());
-    world.plan_mut().timeouts.approval = Duration::from_secs(5);
-    world.plan_mut().on_approval_timeout = OnApprovalTimeout::Leave;
+    world.plan_mut().limits.timeouts.approval = Duration::from_secs(5);
+    world.plan_mut().limits.on_approval_timeout = OnApprovalTimeout::Leave;
     let wait = Verdict::Wait { reason: "the moon is wrong".to_owned(), retry_after: None };
     world.verdicts().promotion.lock().unwrap().extend(vec![wait; 1000]);
     world

@@ -23,8 +23,8 @@ fn promote(prepare: impl FnOnce(&mut World)) -> Conclusion {
 #[test]
 fn approval_timeout_offers_only_a_retry() {
     let conclusion = promote(|world| {
-        world.plan_mut().on_approval_timeout = OnApprovalTimeout::Leave;
-        world.plan_mut().timeouts.approval = Duration::from_secs(1);
+        world.plan_mut().limits.on_approval_timeout = OnApprovalTimeout::Leave;
+        world.plan_mut().limits.timeouts.approval = Duration::from_secs(1);
         let later = Verdict::Wait { reason: "later".to_owned(), retry_after: None };
         world.verdicts().promotion.lock().unwrap().extend(std::iter::repeat_n(later, 100));
     });

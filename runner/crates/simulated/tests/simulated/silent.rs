@@ -16,7 +16,7 @@ use runner_simulated::world::{World, virtually};
 fn world(voters: usize, silent: SilentLearner, faults: Faults) -> World {
     let builder = Simulation::builder().version("3.7.3").voters(voters).write_rate(200);
     let mut world = World::new(builder.catch_up(CatchUp::Snapshot).publish_stall(true).faults(faults).seed(7));
-    world.plan_mut().silent_learner = silent;
+    world.plan_mut().limits.silent_learner = silent;
     world
 }
 
@@ -57,7 +57,7 @@ fn a_large_database_is_not_loaded_twice() {
     let builder =
         Simulation::builder().version("3.7.3").voters(3).db_size(500_000_000).catch_up_rates(50_000, 1_000_000_000);
     let mut world = World::new(builder.catch_up(CatchUp::Snapshot).publish_stall(true).seed(7));
-    world.plan_mut().silent_learner = SilentLearner::Restart;
+    world.plan_mut().limits.silent_learner = SilentLearner::Restart;
     let took = joined(&world);
     assert!(took > Duration::from_secs(7), "{took:?}\n{}", world.story());
     assert_eq!(world.simulation.count(Op::Stop), 0, "{}", world.story());
@@ -69,7 +69,7 @@ fn it_serves_even_if_nobody_writes() {
     for silent in [SilentLearner::Wait, SilentLearner::Restart] {
         let builder = Simulation::builder().version("3.7.3").voters(3).write_rate(0).db_size(500_000_000);
         let mut world = World::new(builder.catch_up(CatchUp::Snapshot).publish_stall(true).seed(7));
-        world.plan_mut().silent_learner = silent;
+        world.plan_mut().limits.silent_learner = silent;
         let took = joined(&world);
         assert!(took < Duration::from_secs(9), "{silent:?}: {took:?}\n{}", world.story());
     }
@@ -150,7 +150,7 @@ fn a_learner_that_is_slow_to_publish_itself_again_is_not_restarted() {
     let builder = Simulation::builder().version("3.7.3").voters(3);
     let slow = builder.start_delays(Duration::from_millis(30), Duration::from_millis(150)).seed(7);
     let mut world = World::new(slow);
-    world.plan_mut().silent_learner = SilentLearner::Restart;
+    world.plan_mut().limits.silent_learner = SilentLearner::Restart;
     world.join_mut().role = Role::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
     world.forget_the_run();

@@ -93,8 +93,8 @@ fn a_refused_promotion_changes_nothing() {
 #[test]
 fn a_promotion_without_approval_can_be_tried_again() {
     let mut world = standing_by(VERSIONS[2]);
-    world.plan_mut().on_approval_timeout = OnApprovalTimeout::Leave;
-    world.plan_mut().timeouts.approval = Duration::ZERO;
+    world.plan_mut().limits.on_approval_timeout = OnApprovalTimeout::Leave;
+    world.plan_mut().limits.timeouts.approval = Duration::ZERO;
     world.verdicts().promotion.lock().unwrap().push(Verdict::Wait { reason: "later".to_owned(), retry_after: None });
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::Stuck, "{conclusion:?}");

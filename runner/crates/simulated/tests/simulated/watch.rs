@@ -105,7 +105,7 @@ fn a_learner_that_has_caught_up_has_a_vote_soon() {
         assert!(promoted, "{version}: {said:?}");
         let vote = world.simulation.mutations().into_iter().find(|change| change.kind == MutationKind::Promoted);
         let took = vote.expect("it has a vote").at - began;
-        assert!(took <= world.plan().gate.stability + Duration::from_millis(250), "{version}: {took:?}");
+        assert!(took <= world.plan().limits.gate.stability + Duration::from_millis(250), "{version}: {took:?}");
     }
 }
 

@@ -153,7 +153,7 @@ fn unstarted_learner_is_removed_beside_a_lost_voter_which_stays() {
 #[test]
 fn undecided_plugins_get_more_time_with_each_try_up_to_the_policys_limit() {
     let mut world = standing_by(VERSIONS[3]);
-    world.plan_mut().timeouts.approval = Duration::from_secs(100);
+    world.plan_mut().limits.timeouts.approval = Duration::from_secs(100);
     delay_approval(&world, 240);
 
     let log = watch(&mut world, with_both_removals(wanted(4)));

@@ -106,7 +106,7 @@ fn the_nodes_are_read_again_right_before_the_members_change() {
             [(4, Says::Changes(&VOTE, 30, then), VOTE), (3, VOTE, Says::Changes(&VOTE, 645, then))]
         {
             let mut world = standing_by(VERSIONS[3]);
-            world.plan_mut().gate.stability = Duration::from_secs(60);
+            world.plan_mut().limits.gate.stability = Duration::from_secs(60);
             if voters == 3 {
                 world.simulation.incident(Incident::Crash(world.simulation.voter(3)));
             }
@@ -146,7 +146,7 @@ fn a_learner_that_came_up_while_the_api_was_away_takes_nobodys_place_at_once() {
 #[test]
 fn withdrawn_consent_interrupts_the_promotion_and_frees_the_lock() {
     let mut world = standing_by(VERSIONS[3]);
-    world.plan_mut().gate.stability = Duration::from_secs(3600);
+    world.plan_mut().limits.gate.stability = Duration::from_secs(3600);
     let held_later = Says::Changes(&Says::Labels(&["vote"]), 30, &Says::Labels(&["vote", "hold"]));
 
     let (said, promoted, _) = watch(&mut world, wanted(4), held_later, Says::Nothing);

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use runner_policy::signed::PolicySupply;
 use serde_json::json;
 
 use runner_config::policy::PolicyFile;
@@ -13,10 +14,10 @@ use runner_report::human::bytes;
 use runner_supply as supply;
 use runner_supply::{Bundle, MAX_POLICY, Reference};
 
-use crate::cli::args::store::{StoreArgs, show};
+use crate::cli::args::signed_policy::parse_artifact;
+use crate::cli::args::store::{StoreArgs, progress, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cli::wiring::signed_policy::{obtain, parse_artifact};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
@@ -68,7 +69,8 @@ async fn collect_signed(reference: &Reference, args: &Args, context: &Context) -
         return Err(Failure::bad_input("the bundle of a signed policy has only that policy's plugins")
             .hint("make another bundle for the accepted plugins"));
     }
-    let obtained = obtain(reference, &args.store, context).await?;
+    let supply = PolicySupply::new(&args.store.to_absolute(), &context.defaults);
+    let obtained = supply.obtain_named(reference, &progress(context)).await?;
     Ok((obtained.to_bundle()?, obtained.policy.plugins.into_iter().map(|plugin| plugin.name).collect()))
 }
 

@@ -9,17 +9,20 @@ use runner_core::policy_keys::StoredPolicy;
 use runner_core::terms::Word as _;
 use runner_policy::cluster_policies::{explain_missing_grant, pack};
 use runner_policy::paths::absolute;
+use runner_policy::rehearsal::Rehearsal;
+use runner_policy::signed::PolicySupply;
+use runner_policy::store::StoreFolder;
 use serde_json::json;
 
 use super::review::{describe_difference, list_surprises};
 use super::{Checked, check_obtained, check_plugins, confirm, notify, open_cluster};
 use crate::cli::args::cluster::ClusterArgs;
+use crate::cli::args::signed_policy::parse_artifact;
 use crate::cli::args::state::StateArgs;
-use crate::cli::args::store::{StoreArgs, show};
+use crate::cli::args::store::{progress, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cli::wiring::policy_status::{OwnPolicy, list_warnings, render_rehearsal};
-use crate::cli::wiring::signed_policy::{obtain, parse_artifact};
+use runner_node::own_policy::OwnPolicy;
 
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
@@ -68,15 +71,16 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let after = editor.keys.with_stored(&stored, args.go_back)?;
     let before = editor.keys.find_stored(&id.name).and_then(Result::ok);
     let is_new = !before.as_ref().is_some_and(|before| before.has_same_content(&stored));
-    let own = OwnPolicy::read(&StoreArgs::of_variable(), defaults);
+    let own = OwnPolicy::read(StoreFolder::of_variable(), defaults);
     let difference = describe_difference(before.as_ref(), &stored, &own.supply, context).await;
     difference.lines().for_each(|line| printer.say_verbatim(&printer.stderr.style.clean(line)));
 
-    let rehearsal = Box::pin(own.rehearse(&inquiry, &editor.view, &after, false, args.at, defaults)).await;
-    rehearsal.iter().flat_map(render_rehearsal).for_each(|line| printer.say(&printer.stderr.style.clean(&line)));
+    let rehearsal = Box::pin(own.rehearse(&inquiry, &editor.view, &after, false, args.at, context)).await;
+    rehearsal.iter().flat_map(Rehearsal::render).for_each(|line| printer.say(&printer.stderr.style.clean(&line)));
     let unmet = rehearsal.iter().filter_map(|rehearsal| rehearsal.unmet.clone());
-    list_warnings(rehearsal.as_ref())
-        .into_iter()
+    rehearsal
+        .iter()
+        .flat_map(Rehearsal::list_warnings)
         .map(|it| it.message)
         .chain(unmet)
         .chain(list_surprises(&stored, &checked, &editor.keys, defaults))
@@ -111,7 +115,8 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
 async fn read_source(source: PathBuf, context: &Context) -> Result<(StoredPolicy, Checked), Failure> {
     let defaults = &context.defaults;
     if let Some(reference) = parse_artifact(&source)? {
-        let obtained = obtain(&reference, &StoreArgs::of_variable(), context).await?;
+        let supply = PolicySupply::new(&StoreFolder::of_variable(), defaults);
+        let obtained = supply.obtain_named(&reference, &progress(context)).await?;
         return Ok((obtained.to_stored(), check_obtained(&obtained, context).await?));
     }
     let file = absolute(source);

@@ -1,16 +1,17 @@
 //! `runner policy get`
 
 use runner_core::pipeline::Failure;
+use runner_policy::store::StoreFolder;
 use serde_json::json;
 
 use super::describe_missing;
 use crate::cli::args::cluster::ClusterArgs;
 use crate::cli::args::state::StateArgs;
-use crate::cli::args::store::{StoreArgs, show};
+use crate::cli::args::store::show;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cli::wiring::policy_status::{OwnPolicy, RequirementStatus};
-use crate::cli::wiring::stored_status::StoredStatus;
+use runner_node::own_policy::{OwnPolicy, RequirementStatus};
+use runner_policy::stored_status::StoredStatus;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Args {
@@ -27,7 +28,7 @@ pub(in crate::cli) struct Args {
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let keys = super::open_cluster(args.cluster, &args.state, context).await?.1.keys;
-    let own = OwnPolicy::read(&StoreArgs::of_variable(), &context.defaults);
+    let own = OwnPolicy::read(StoreFolder::of_variable(), &context.defaults);
     let policies = StoredStatus::list(&keys, &own.supply);
     let Some(name) = args.name else {
         let mut lines: Vec<_> = policies.iter().map(|policy| context.commands.complete(&policy.render_text())).collect();

@@ -1,14 +1,15 @@
 //! `runner policy pull`
 
 use runner_policy::signed::Obtained;
+use runner_policy::signed::PolicySupply;
 use runner_supply::Reference;
 use serde_json::json;
 
 use super::check_obtained;
-use crate::cli::args::store::{StoreArgs, show};
+use crate::cli::args::signed_policy::parse_reference;
+use crate::cli::args::store::{StoreArgs, progress, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cli::wiring::signed_policy::{obtain, parse_reference};
 
 const DETAILS: &str = "\
 The node verifies the policy with its trust entry in /etc/runner/trust.toml, or in the file that RUNNER_TRUST names. Its changes \
@@ -25,7 +26,8 @@ pub(in crate::cli) struct Args {
 }
 
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
-    report_obtained(&obtain(&args.reference, &args.store, context).await?, context).await
+    let supply = PolicySupply::new(&args.store.to_absolute(), &context.defaults);
+    report_obtained(&supply.obtain_named(&args.reference, &progress(context)).await?, context).await
 }
 
 /// Compiles the policy's plugins, and says whether the node is ready.

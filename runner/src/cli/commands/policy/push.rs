@@ -10,10 +10,10 @@ use runner_supply::{Reference, SigningKey};
 use serde_json::json;
 
 use super::{check_plugins, list_blocked_grants};
+use crate::cli::args::signed_policy::parse_reference;
 use crate::cli::args::store::{RegistryArgs, StoreArgs, progress, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cli::wiring::signed_policy::parse_reference;
 
 const DETAILS: &str = "\
 The artifact has the policy, its rule files and its components, and no secret. Sign it here or with cosign, and then apply \

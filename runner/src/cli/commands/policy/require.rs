@@ -13,7 +13,7 @@ use crate::cli::args::state::StateArgs;
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cli::wiring::policy_status::{OwnPolicy, RequirementStatus};
+use runner_node::own_policy::{OwnPolicy, RequirementStatus};
 
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
@@ -85,7 +85,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
             "the cluster no longer accepts the policy {policy}; if that was not meant, require it again with --add on a node that has it"
         ));
     }
-    let status = OwnPolicy::read(&args.store, defaults).judge(&editor.keys)?;
+    let status = OwnPolicy::read(args.store.to_absolute(), defaults).judge(&editor.keys)?;
     let text = status.as_ref().map_or_else(|| "the cluster requires no policy".to_owned(), RequirementStatus::render_text);
     show(context, &text, &json!({ "requirement": status, "changed": before != after || editor.has_changed() }));
     notify(inquiry, &editor, &editor.keys, context).await;

@@ -10,16 +10,17 @@ use super::Args;
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::print::table::print_table;
-use crate::cli::wiring::cluster_list::{allow_files, read_entries};
+use runner_node::request::cluster_list::{allow_files, read_entries};
 
 const NOT_CHECKED: &str = "the policies; and where all members answer, their peer ports, their links and their flags";
 
 pub(super) async fn run(file: &Path, args: &Args, context: &Context) -> CommandResult {
-    let entries = read_entries(file, &args.cluster, context)?;
+    let request = args.cluster.to_request(&args.state);
+    let entries = read_entries(file, &request, &context.defaults)?;
     // A cluster with a fault is asked at more ports than a watcher keeps open.
     allow_files(2 * entries.len().min(MAX_OPEN_CLUSTERS))?;
     let clusters = entries.into_iter().map(|entry| {
-        let trust = args.cluster.of_entry(&entry).trust.trust(&context.defaults);
+        let trust = request.of_entry(&entry).trust.trust(&context.defaults);
         (entry, trust)
     });
     let lines = read_all(clusters.collect()).await;

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use runner_core::clock;
-use runner_core::cluster::{Cluster as _, ClusterError};
+use runner_core::cluster::ClusterError;
 use runner_core::diagnosis::{Cause, Diagnosis, diagnose};
 use runner_core::history::HistoryReport;
 use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
@@ -11,16 +11,16 @@ use runner_kubernetes as kubernetes;
 use runner_kubernetes::{Api, Joins};
 use runner_node::state::unfinished::Run;
 use runner_policy::rehearsal::Rehearsal;
+use runner_policy::store::StoreFolder;
 use runner_report::text::fit_lines;
 use runner_report::{Stream, status};
 use serde_json::{Value, json};
 
-use crate::cli::args::store::StoreArgs;
 use crate::cli::invocation::context::Context;
 use crate::cli::print::joins;
-use crate::cli::wiring::inquiry::Inquiry;
-use crate::cli::wiring::policy_status::{OwnPolicy, RequirementStatus, list_warnings, render_rehearsal};
-use crate::cli::wiring::stored_status::StoredStatus;
+use runner_node::own_policy::{OwnPolicy, RequirementStatus};
+use runner_node::workflows::inquiry::Inquiry;
+use runner_policy::stored_status::StoredStatus;
 
 pub(super) struct Reading {
     pub(super) diagnosis: Diagnosis,
@@ -51,17 +51,17 @@ impl Reading {
         {
             match inquiry.client.read_policy_keys(&endpoint).await {
                 Ok(keys) => {
-                    let own = OwnPolicy::read(&StoreArgs::of_variable(), &context.defaults);
+                    let own = OwnPolicy::read(StoreFolder::of_variable(), &context.defaults);
                     requirement =
                         own.judge(&keys).map_err(|failure| context.commands.complete(&failure.message)).transpose();
                     stored = StoredStatus::list(&keys, &own.supply);
                     if rehearses && view.leader_view().is_some() {
-                        rehearsal = Box::pin(own.rehearse(inquiry, view, &keys, true, None, &context.defaults)).await;
+                        rehearsal = Box::pin(own.rehearse(inquiry, view, &keys, true, None, context)).await;
                     }
                     if rehearsal.as_ref().is_some_and(|it| !it.unusable.is_empty() || !it.left_out.is_empty()) {
                         stored.iter_mut().for_each(StoredStatus::note_unusable_plugin);
                     }
-                    diagnosis.causes.extend(list_warnings(rehearsal.as_ref()).into_iter().map(Cause::from));
+                    diagnosis.causes.extend(rehearsal.iter().flat_map(Rehearsal::list_warnings).map(Cause::from));
                     diagnosis.causes.sort_by_key(|cause| Reverse(cause.severity));
                 }
                 Err(error) => requirement = Some(Err(error.to_string())),
@@ -121,7 +121,7 @@ impl Reading {
         for text in self.stored.iter().map(|policy| context.commands.complete(&policy.render_text())) {
             lines.extend(text.lines().map(|line| stream.style.clean(line)));
         }
-        lines.extend(self.rehearsal.iter().flat_map(render_rehearsal).map(|line| stream.style.clean(&line)));
+        lines.extend(self.rehearsal.iter().flat_map(Rehearsal::render).map(|line| stream.style.clean(&line)));
         lines.extend(self.describe_history().iter().map(|line| stream.style.clean(line)));
 
         let members = status::diagnosis::render_members(&self.diagnosis, stream.style, stream.width);

@@ -16,7 +16,7 @@ use super::{Args, describe_run};
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 use crate::cli::invocation::signals;
-use crate::cli::wiring::inquiry::Inquiry;
+use runner_node::workflows::inquiry::Inquiry;
 
 /// The pause between two looks at the cluster.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -37,7 +37,7 @@ pub(super) async fn run(args: &Args, context: &Context) -> CommandResult {
 async fn follow(args: &Args, context: &Context) -> Result<(), Failure> {
     let is_json = context.global.output == Output::Json;
     let redraws = !is_json && context.printer.stdout.terminal && std::env::var_os("TERM").is_none_or(|term| term != "dumb");
-    let prepare = || Inquiry::prepare(args.cluster.clone(), &args.state, context);
+    let prepare = || Inquiry::prepare(args.cluster.to_request(&args.state), context);
     let mut inquiry = prepare().await?;
     let mut shown = None;
     loop {

@@ -51,17 +51,6 @@ impl Health {
         *self.last.lock() = (state, Instant::now());
     }
 
-    /// Keeps the cluster watched for as long as a run takes, which has its own time limits.
-    pub(super) async fn during<T>(&self, run: impl Future<Output = T>) -> T {
-        let mut run = Box::pin(run);
-        loop {
-            self.set(State::Watching);
-            if let Ok(ended) = timeout(HANGS / 10, &mut run).await {
-                return ended;
-            }
-        }
-    }
-
     fn state(&self) -> State {
         let (state, at) = *self.last.lock();
         if state != State::Ended && at.elapsed() > HANGS { State::Hangs } else { state }

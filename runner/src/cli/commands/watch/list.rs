@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use runner_core::pipeline::{Failure, Interrupt, Outcome};
+use runner_node::request::change::ChangeRequest;
 use runner_report::Printer;
 use tokio::time::sleep;
 
@@ -12,23 +13,26 @@ use super::Args;
 use super::cluster::Watched;
 use super::health::State;
 use crate::cli::invocation::context::Context;
-use crate::cli::wiring::cluster_list::{allow_files, read_entries};
+use runner_node::request::cluster_list::{allow_files, read_entries};
 
 /// The time between the starts of two clusters, so that their handshakes and looks do not all come at once.
 const STAGGER: Duration = Duration::from_millis(20);
 
 /// Reads the list and every cluster's policy. Sends no request.
-pub(super) fn read(file: &Path, args: &Args, context: &Context) -> Result<Vec<Watched>, Failure> {
+pub(super) fn read(
+    file: &Path,
+    mut request: ChangeRequest,
+    args: &Args,
+    context: &Context,
+) -> Result<Vec<Watched>, Failure> {
     let mut clusters = Vec::new();
-    for entry in &read_entries(file, &args.promotion.cluster, context)? {
+    for entry in &read_entries(file, &request.cluster, &context.defaults)? {
         let name = &entry.name.0;
         // The list is read once, and its names are needed until the program ends.
         let printer = Printer { cluster: Some(name.clone().leak()), ..context.printer };
-        let watched = Watched::new(
-            args,
-            Some(entry),
-            Context { printer, commands: context.commands.for_entry(entry), ..context.clone() },
-        );
+        let context = Context { printer, commands: context.commands.for_entry(entry), ..context.clone() };
+        request.policy.watch = Some(args.to_flags(entry.policy.is_some()));
+        let watched = request.prepare_entry(entry, &context).and_then(|cluster| Watched::new(cluster, context));
         clusters.push(watched.map_err(|mut failure| {
             failure.message = format!("the cluster {name}: {}", failure.message);
             failure
@@ -45,7 +49,7 @@ pub(super) fn read(file: &Path, args: &Args, context: &Context) -> Result<Vec<Wa
 /// Fails at that end if a cluster was given up.
 pub(super) async fn watch(clusters: Vec<Watched>, stop: &Interrupt) -> Result<(), Failure> {
     let each = clusters.into_iter().zip(0..).map(|(cluster, number)| async move {
-        let (printer, health) = (cluster.host.get_printer(), cluster.host.health.clone());
+        let (printer, health) = (cluster.output.get_printer(), cluster.output.health.clone());
         stop.undo.run_until_cancelled(sleep(STAGGER * number)).await;
         let why = match tokio::spawn(cluster.watch(stop.clone())).await {
             Ok(ended) => ended.err()?.problem.message,

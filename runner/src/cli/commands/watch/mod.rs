@@ -77,8 +77,9 @@ Examples:
 It runs until Ctrl-C or SIGTERM. Each promotion is like that of `runner promote`, and waits for joins by runner that are in progress. \
 It may run on several machines at the same time.";
 
-pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
-    if args.promotion.has_override() {
+pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
+    let mut request = args.promotion.to_request()?;
+    if request.policy.override_reason.is_some() {
         return Err(Failure::bad_input("--override-policy: a watcher would override the policy for as long as it runs")
             .hint("give it to the one command that is urgent, such as `promote` or `replace`"));
     }
@@ -91,18 +92,19 @@ pub(crate) async fn run(mut args: Args, context: &Context) -> CommandResult {
 
     let stop = signals::listen_for_watcher(context.printer);
     if let Some(file) = &args.clusters {
-        let clusters = list::read(file, &args, context)?;
+        let clusters = list::read(file, request, &args, context)?;
         let _probes = health::serve(
             args.health_address,
-            clusters.iter().map(|cluster| cluster.host.health.clone()).collect(),
+            clusters.iter().map(|cluster| cluster.output.health.clone()).collect(),
             metrics,
         )
         .await?;
         list::watch(clusters, &stop).await?;
     } else {
-        args.promotion.use_own_member(context).await?;
-        let cluster = Watched::new(&args, None, context.clone())?;
-        let _probes = health::serve(args.health_address, vec![cluster.host.health.clone()], metrics).await?;
+        request.policy.watch = Some(args.to_flags(false));
+        request.cluster.use_own_member(context).await?;
+        let cluster = Watched::new(request.prepare(context)?, context.clone())?;
+        let _probes = health::serve(args.health_address, vec![cluster.output.health.clone()], metrics).await?;
         cluster.watch(stop).await?;
     }
     context.printer.say("stopped");

@@ -2,14 +2,12 @@
 
 use crate::Problem;
 use crate::cluster::{Member, View};
+use crate::pipeline::DEFAULT_MAX_LEARNERS;
 use crate::pipeline::Finding;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::plan::workflow::Workflow;
 use crate::pipeline::run::Run;
 use crate::runner;
-
-/// The default of etcd's `--max-learners`.
-const DEFAULT_MAX_LEARNERS: usize = 1;
 
 /// Returns the refusal, if the old member is gone already, the new one is a voter already, or etcd
 /// has no room for the new one.

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::cluster::Member;
+use crate::pipeline::RunLimits;
 use crate::pipeline::plan::workflow::{Join, Replaced, Role};
 use crate::pipeline::{Gate, RunPlan, Timeouts};
 use crate::terms::{OnApprovalTimeout, SilentLearner, StaleLearner};
@@ -92,11 +93,11 @@ impl JoinPlan {
             peer_urls: plan.peer_urls,
             client_urls: plan.client_urls,
             endpoints: plan.endpoints,
-            gate: plan.gate,
-            timeouts: plan.timeouts,
-            stale_learner: plan.stale_learner,
-            on_approval_timeout: plan.on_approval_timeout,
-            silent_learner: plan.silent_learner,
+            gate: plan.limits.gate,
+            timeouts: plan.limits.timeouts,
+            stale_learner: plan.limits.stale_learner,
+            on_approval_timeout: plan.limits.on_approval_timeout,
+            silent_learner: plan.limits.silent_learner,
             purpose: match join.role {
                 Role::Voter => Purpose::Voter,
                 Role::Standby => Purpose::Standby,
@@ -112,11 +113,13 @@ impl JoinPlan {
             peer_urls: self.peer_urls,
             client_urls: self.client_urls,
             endpoints: self.endpoints,
-            gate: self.gate,
-            timeouts: self.timeouts,
-            stale_learner: self.stale_learner,
-            on_approval_timeout: self.on_approval_timeout,
-            silent_learner: self.silent_learner,
+            limits: RunLimits {
+                gate: self.gate,
+                timeouts: self.timeouts,
+                stale_learner: self.stale_learner,
+                on_approval_timeout: self.on_approval_timeout,
+                silent_learner: self.silent_learner,
+            },
         };
         let join = Join {
             role: match self.purpose {

@@ -14,6 +14,9 @@ use crate::pipeline::Finding;
 /// The default of etcd's `--election-timeout`, from 3.4 to 3.7.
 pub const DEFAULT_ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// etcd's default for `--max-learners`.
+pub const DEFAULT_MAX_LEARNERS: usize = 1;
+
 /// The identity of a member: the ids in the header of its write-ahead log. etcd never assigns an id twice, so a member
 /// that was removed and added again is another member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -36,8 +36,8 @@ impl Action for AddLearner {
     }
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
-        let mut backoff = Backoff::new(self.name(), run.plan.timeouts.add);
-        let mut slot = Backoff::new(self.name(), run.plan.timeouts.learner_slot);
+        let mut backoff = Backoff::new(self.name(), run.plan.limits.timeouts.add);
+        let mut slot = Backoff::new(self.name(), run.plan.limits.timeouts.learner_slot);
         // The learners that were in the list when etcd refused another one. Until they change, it will refuse again.
         let mut full: Option<Vec<MemberId>> = None;
         let mut checked = true;
@@ -61,10 +61,10 @@ impl Action for AddLearner {
                 full = None;
                 backoff.renew();
             }
-            let blocked = full.is_some() || run.plan.stale_learner == StaleLearner::Fail;
+            let blocked = full.is_some() || run.plan.limits.stale_learner == StaleLearner::Fail;
             if let Some(other) = others_learner(run, &list).filter(|_| blocked) {
                 let text = taken_slot(other);
-                if run.plan.stale_learner == StaleLearner::Fail {
+                if run.plan.limits.stale_learner == StaleLearner::Fail {
                     return Err(slot_failure(&text, other));
                 }
                 slot.wait(run, &text).await.map_err(|f| match f.outcome {
@@ -128,7 +128,7 @@ impl Reversible for AddLearner {
         if run.journal.state().before.is_none() {
             return Ok(None);
         }
-        let mut backoff = Backoff::new(self.name(), run.plan.timeouts.undo);
+        let mut backoff = Backoff::new(self.name(), run.plan.limits.timeouts.undo);
         let mut removed = None;
         loop {
             let list = match run.member_list().await {
@@ -206,7 +206,7 @@ impl Action for AdoptLearner {
     }
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
-        let mut backoff = Backoff::new(self.name(), run.plan.timeouts.add);
+        let mut backoff = Backoff::new(self.name(), run.plan.limits.timeouts.add);
         let list = loop {
             run.check_interrupt()?;
             match run.member_list().await {

@@ -12,7 +12,7 @@ use crate::terms::{FailurePolicy, VerdictKind};
 /// Passes all events of the run to every notifier. `finished` is the last event, which the event sink has not received
 /// yet.
 pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
-    let limit = run.plan.timeouts.announce;
+    let limit = run.plan.limits.timeouts.announce;
     let cancel = run.cancel.clone();
     let until = Instant::now() + limit;
     // Plugins in monitor mode may still be working. Nothing else waits for the run any more, so wait for them now.

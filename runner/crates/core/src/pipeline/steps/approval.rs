@@ -104,7 +104,7 @@ fn choose_timeout(run: &Run) -> Duration {
     /// The plugins' time once the window is full.
     const MARGIN: Duration = Duration::from_secs(30);
 
-    let planned = run.plan.timeouts.approval;
+    let planned = run.plan.limits.timeouts.approval;
     let is_own = run.workflow.initiator_kind() == InitiatorKind::Watcher || planned == Timeouts::default().approval;
     let queries = run.policy().select(Mode::Enforce).flat_map(|plugin| plugin.metrics.values());
     let windows = queries.map(|query| query.window + MARGIN);
@@ -114,7 +114,7 @@ fn choose_timeout(run: &Run) -> Duration {
 fn not_approved(run: &Run, reasons: &[String]) -> Failure {
     let limit = humantime::format_duration(choose_timeout(run));
     let text = format!("not approved within {limit}: {}", reasons.join("; "));
-    match run.plan.on_approval_timeout {
+    match run.plan.limits.on_approval_timeout {
         OnApprovalTimeout::Undo => Failure::new(Outcome::TimedOut, text),
         OnApprovalTimeout::Leave => run.offer_recovery(
             Failure::new(Outcome::Stuck, format!("{text}; the learner stays, without a vote")),

@@ -42,7 +42,7 @@ impl Action for Check {
     }
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
-        let mut backoff = Backoff::new(self.name(), run.plan.timeouts.discover);
+        let mut backoff = Backoff::new(self.name(), run.plan.limits.timeouts.discover);
         let view = loop {
             if let Some(view) = &run.view {
                 break Arc::clone(view);

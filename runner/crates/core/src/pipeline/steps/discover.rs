@@ -22,7 +22,7 @@ impl Action for Discover {
     }
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
-        let mut backoff = Backoff::new(self.name(), run.plan.timeouts.discover);
+        let mut backoff = Backoff::new(self.name(), run.plan.limits.timeouts.discover);
         let view = loop {
             run.check_interrupt()?;
             match run.observe().await {

@@ -48,8 +48,8 @@ impl Reversible for Lock {
 
 /// Waits until this run holds the lock. Returns whether another run was ahead of it.
 pub(super) async fn acquire(run: &mut Run, step: Step) -> Result<bool, Failure> {
-    let mut backoff = Backoff::new(step, run.plan.timeouts.lock);
-    let mut troubled = Backoff::new(step, run.plan.timeouts.add);
+    let mut backoff = Backoff::new(step, run.plan.limits.timeouts.lock);
+    let mut troubled = Backoff::new(step, run.plan.limits.timeouts.add);
     let mut waited = false;
     run.queued = true;
     // Whoever has held the lock meanwhile has closed this run's entry.
@@ -82,7 +82,7 @@ pub(super) async fn acquire(run: &mut Run, step: Step) -> Result<bool, Failure> 
 /// Makes sure, right before a change, that this run still holds the lock. Returns whether another run was ahead of it
 /// or may have been: the cluster may then differ from the one that was checked.
 pub(in crate::pipeline) async fn ensure_held(run: &mut Run, step: Step) -> Result<bool, Failure> {
-    let mut backoff = Backoff::new(step, run.plan.timeouts.add);
+    let mut backoff = Backoff::new(step, run.plan.limits.timeouts.add);
     loop {
         run.check_interrupt()?;
         let held = match run.leader().await {
@@ -119,7 +119,7 @@ pub(in crate::pipeline) async fn release(run: &mut Run) -> Result<(), UndoError>
     if !run.queued {
         return Ok(());
     }
-    let mut backoff = Backoff::new(Step::Lock, run.plan.timeouts.undo);
+    let mut backoff = Backoff::new(Step::Lock, run.plan.limits.timeouts.undo);
     loop {
         let released = match run.leader().await {
             Ok(endpoint) => run.services.lock.release(&endpoint).await,

@@ -84,7 +84,7 @@ impl Patience {
             data_size: seen.data_size,
             reachable: seen.sample.reachable,
         };
-        let caught_up = seen.sample.lag() <= plan.gate.max_lag;
+        let caught_up = seen.sample.lag() <= plan.limits.gate.max_lag;
         // A learner that is to be steady for long does nothing wrong while nobody writes.
         let steady = seen.sample.lag() == 0 && seen.sample.reachable;
         self.served |= seen.sample.reachable;
@@ -94,16 +94,18 @@ impl Patience {
         }
         let size = seen.leader.db_size;
         let limit = match seen.metrics.applied_index {
-            _ if seen.sample.reachable => plan.timeouts.stall,
+            _ if seen.sample.reachable => plan.limits.timeouts.stall,
             // Its machine may be one of which runner sees nothing. One that has served clients has its data.
-            None if seen.data_size == 0 && !self.served => plan.timeouts.stall + Duration::from_secs(size / SLOWEST_RATE),
+            None if seen.data_size == 0 && !self.served => {
+                plan.limits.timeouts.stall + Duration::from_secs(size / SLOWEST_RATE)
+            }
             // A member that loads its data at a start tells nothing.
-            None => plan.timeouts.stall + Duration::from_secs(size / LOADED_AT_LEAST),
-            Some(_) if caught_up => plan.timeouts.stall.max(etcds_wait(election) + SERVES),
-            Some(_) => plan.timeouts.stall,
+            None => plan.limits.timeouts.stall + Duration::from_secs(size / LOADED_AT_LEAST),
+            Some(_) if caught_up => plan.limits.timeouts.stall.max(etcds_wait(election) + SERVES),
+            Some(_) => plan.limits.timeouts.stall,
         };
         let transfer = BUDGET_BASE + Duration::from_secs(size / SLOWEST_RATE);
-        let budget = transfer.saturating_add(plan.gate.stability.saturating_mul(3));
+        let budget = transfer.saturating_add(plan.limits.gate.stability.saturating_mul(3));
         if self.idle() >= limit {
             Some(format!("no progress for {}", humantime::format_duration(limit)))
         } else if self.waited() >= budget {

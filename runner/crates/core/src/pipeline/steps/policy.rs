@@ -125,8 +125,8 @@ async fn refresh(run: &mut Run, reads_files: bool) -> (bool, Option<Problem>) {
     }
     let Some(update) = update else { return (false, file_error) };
 
-    run.plan.gate = update.gate.unwrap_or(run.plan.gate);
-    run.plan.timeouts.approval = update.approval_timeout.unwrap_or(run.plan.timeouts.approval);
+    run.plan.limits.gate = update.gate.unwrap_or(run.plan.limits.gate);
+    run.plan.limits.timeouts.approval = update.approval_timeout.unwrap_or(run.plan.limits.timeouts.approval);
     if update.backups.is_some() {
         run.services.backups = update.backups;
         run.backed_up = None;

@@ -163,7 +163,7 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
 
 fn begin_backoff(run: &Run) -> Backoff {
     // After a failed proof the gate's whole window has to pass again, and once more after the next one.
-    Backoff::new(Step::Promote, run.plan.timeouts.promote + 3 * run.plan.gate.stability)
+    Backoff::new(Step::Promote, run.plan.limits.timeouts.promote + 3 * run.plan.limits.gate.stability)
 }
 
 /// Repeats the checks, the gate's window and the questions to the plugins after a wait in the queue, as if the run had
@@ -216,8 +216,8 @@ async fn not_steady(run: &mut Run, id: MemberId) -> Result<Option<String>, Failu
         run.member.window = Window::default();
         return Ok(Some("the leader does not answer".to_owned()));
     };
-    run.member.window.push(seen.sample, &run.plan.gate);
-    Ok(match run.member.window.judge(&run.plan.gate) {
+    run.member.window.push(seen.sample, &run.plan.limits.gate);
+    Ok(match run.member.window.judge(&run.plan.limits.gate) {
         GateDecision::Open => None,
         GateDecision::Closed { reason } => Some(reason),
     })

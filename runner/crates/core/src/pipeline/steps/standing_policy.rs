@@ -21,7 +21,7 @@ pub(super) async fn find_objection(run: &mut Run, view: &View) -> Result<Option<
     run.checks.has_sought_standing_policy = true;
 
     let doing = "cannot read from the cluster's history whether this node needs a policy file";
-    let mut backoff = Backoff::new(Step::Check, run.plan.timeouts.discover);
+    let mut backoff = Backoff::new(Step::Check, run.plan.limits.timeouts.discover);
     let mut endpoints = view.endpoints();
     let history = loop {
         let endpoint = endpoints.first().cloned().unwrap_or_default();

@@ -31,7 +31,7 @@ impl Action for StartMember<'_> {
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
         let launcher = self.0;
-        let mut backoff = Backoff::new(self.name(), run.plan.timeouts.start);
+        let mut backoff = Backoff::new(self.name(), run.plan.limits.timeouts.start);
         let (mut handed_over, mut again, mut waits_for) = (false, false, "etcd has not started yet");
         let url = run.plan.client_urls.first().cloned().unwrap_or_default();
         // As a task, because a call that does not go on would hold up the others (a login, for example).

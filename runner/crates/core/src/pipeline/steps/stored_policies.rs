@@ -21,7 +21,7 @@ const POLL_TIMEOUT: Duration = Duration::from_millis(250);
 
 pub(super) async fn read_keys(run: &mut Run, view: &View) -> Result<PolicyKeys, Failure> {
     let doing = "cannot read the cluster's policies";
-    let mut backoff = Backoff::new(Step::Check, run.plan.timeouts.discover);
+    let mut backoff = Backoff::new(Step::Check, run.plan.limits.timeouts.discover);
     let mut endpoints = view.endpoints();
     loop {
         let endpoint = endpoints.first().or(run.endpoints.first()).cloned().unwrap_or_default();

@@ -81,7 +81,7 @@ impl Action for Sync {
                 }
             };
             watch.troubled.renew();
-            if watch.unknown.take().is_some_and(|since| since.elapsed() > UNKNOWN.min(run.plan.gate.stability)) {
+            if watch.unknown.take().is_some_and(|since| since.elapsed() > UNKNOWN.min(run.plan.limits.gate.stability)) {
                 run.member.window = Window::default();
             }
             watch.tell_lost_lock(run);
@@ -91,8 +91,8 @@ impl Action for Sync {
             watch.count_keys(run, &seen).await;
             watch.tell(run, &seen);
             let lag = seen.sample.lag();
-            run.member.window.push(seen.sample, &run.plan.gate);
-            match run.member.window.judge(&run.plan.gate) {
+            run.member.window.push(seen.sample, &run.plan.limits.gate);
+            match run.member.window.judge(&run.plan.limits.gate) {
                 // The plugins decide on promotions.
                 GateDecision::Open if self.0 == Role::Standby => return Ok(watch.summary(lag)),
                 GateDecision::Open => {
@@ -101,7 +101,7 @@ impl Action for Sync {
                         return Ok(watch.summary(lag));
                     }
                     // Samples are taken even while a plugin asks for more time, because it judges them.
-                    run.pause(run.plan.gate.interval).await?;
+                    run.pause(run.plan.limits.gate.interval).await?;
                     watch.patience.leave_out(asked);
                 }
                 GateDecision::Closed { reason } => {
@@ -109,15 +109,15 @@ impl Action for Sync {
                     if run.policy().has_added_rules {
                         super::policy::follow(run, false).await;
                     }
-                    watch.link.check(run, id, seen.waits_for_data(run.plan.gate.max_lag)).await?;
+                    watch.link.check(run, id, seen.waits_for_data(run.plan.limits.gate.max_lag)).await?;
                     watch.check_stall(run, &seen, &reason).await?;
                     watch.write_for(run, &seen, id).await;
                     watch.wake(run, &seen, id).await?;
                     watch.tell_silence(run, &seen);
                     let comes = seen.metrics.snapshot_in_flight == Some(true);
                     let long = watch.patience.waited() > LONG || (comes && watch.left.is_some_and(|left| left > LONG));
-                    let far = long && lag > run.plan.gate.max_lag.saturating_mul(20);
-                    let near = run.member.window.next_sample(&run.plan.gate);
+                    let far = long && lag > run.plan.limits.gate.max_lag.saturating_mul(20);
+                    let near = run.member.window.next_sample(&run.plan.limits.gate);
                     let near = if watch.closed.is_some() { near.min(OVERLOOKED) } else { near };
                     pause_until_answer(run, if far { FAR_INTERVAL } else { near }).await?;
                 }
@@ -196,9 +196,9 @@ impl Watch {
         Self {
             patience: Patience::new(run.workflow.is_promotion()),
             link: LinkWatch::default(),
-            troubled: Backoff::new(Step::Sync, run.plan.timeouts.stall),
+            troubled: Backoff::new(Step::Sync, run.plan.limits.timeouts.stall),
             unknown: None,
-            unseen: Backoff::new(Step::Sync, run.plan.timeouts.stall),
+            unseen: Backoff::new(Step::Sync, run.plan.limits.timeouts.stall),
             approval: Approval::default(),
             told: None,
             time_left: TimeLeft::default(),
@@ -217,7 +217,7 @@ impl Watch {
     /// Reports why the run is waiting although the learner has all data. Otherwise runner would seem to hang.
     fn tell_silence(&mut self, run: &mut Run, seen: &Seen) {
         let now = Instant::now();
-        if seen.sample.reachable || seen.sample.lag() > run.plan.gate.max_lag {
+        if seen.sample.reachable || seen.sample.lag() > run.plan.limits.gate.max_lag {
             self.silent = None;
         } else if now - *self.silent.get_or_insert(now) >= SILENCE {
             self.silent = Some(now);
@@ -242,7 +242,7 @@ impl Watch {
     /// Lets a learner go on that would otherwise wait until somebody writes.
     async fn write_for(&mut self, run: &mut Run, seen: &Seen, id: MemberId) {
         let waits = match &seen.candidate {
-            Some(own) => Waits::by_status(Ok(own), seen.sample.leader_index, run.plan.gate.max_lag),
+            Some(own) => Waits::by_status(Ok(own), seen.sample.leader_index, run.plan.limits.gate.max_lag),
             None if seen.silent => Waits::by_metrics(&seen.metrics, seen.sample.leader_index),
             None => Waits::No,
         };
@@ -265,9 +265,9 @@ impl Watch {
         let named = *self.named.get_or_insert(seen.sample.leader_index);
         let caught_up = seen.metrics.applied_index.is_some_and(|applied| applied >= named)
             && seen.metrics.snapshot_in_flight != Some(true)
-            && seen.sample.lag() <= run.plan.gate.max_lag;
+            && seen.sample.lag() <= run.plan.limits.gate.max_lag;
         let possible = !self.woken
-            && run.plan.silent_learner == SilentLearner::Restart
+            && run.plan.limits.silent_learner == SilentLearner::Restart
             && !run.journal.state().was_running
             // A restarted member has its data compared with every voter's.
             && seen.leader.db_size <= LARGEST;
@@ -317,7 +317,7 @@ impl Watch {
     /// Asks the leader once how many keys it has, if they take the learner a while.
     async fn count_keys(&mut self, run: &mut Run, seen: &Seen) {
         // Not before the learner's etcd runs: it would be noticed later.
-        let begun = seen.metrics.has_leader.is_some() && seen.sample.lag() > run.plan.gate.max_lag;
+        let begun = seen.metrics.has_leader.is_some() && seen.sample.lag() > run.plan.limits.gate.max_lag;
         if self.counted || !begun || seen.leader.db_size < LONG_TO_LOAD {
             return;
         }
@@ -351,7 +351,7 @@ impl Watch {
             bytes_total: seen.leader.db_size,
             rate,
             snapshot: seen.metrics.snapshot_in_flight.unwrap_or(false),
-            eta: left.filter(|_| lag > run.plan.gate.max_lag),
+            eta: left.filter(|_| lag > run.plan.limits.gate.max_lag),
         }));
     }
 

@@ -36,13 +36,13 @@ impl Action for TryPromotion {
             return Err(Failure::new(Outcome::CheckRefused, "the learner is no longer a member"));
         };
 
-        let deadline = Instant::now() + MAX_SAMPLING_TIME.min(run.plan.gate.stability + GATE_TIMEOUT);
+        let deadline = Instant::now() + MAX_SAMPLING_TIME.min(run.plan.limits.gate.stability + GATE_TIMEOUT);
         loop {
             let seen = look_again(run, id).await.map_err(|error| Failure::cluster("cannot follow the learner", &error))?;
             if let Some(seen) = seen {
-                run.member.window.push(seen.sample, &run.plan.gate);
+                run.member.window.push(seen.sample, &run.plan.limits.gate);
             }
-            match run.member.window.judge(&run.plan.gate) {
+            match run.member.window.judge(&run.plan.limits.gate) {
                 GateDecision::Open => break,
                 GateDecision::Closed { reason } if Instant::now() >= deadline => {
                     let text =
@@ -50,7 +50,7 @@ impl Action for TryPromotion {
                     findings::warn(run, "would-wait", &text);
                     return Ok("the gate is closed".to_owned());
                 }
-                GateDecision::Closed { .. } => run.pause(run.plan.gate.interval).await?,
+                GateDecision::Closed { .. } => run.pause(run.plan.limits.gate.interval).await?,
             }
         }
 

@@ -29,7 +29,7 @@ impl Action for Verify {
 
 /// Waits until all healthy voters agree.
 async fn verify(run: &mut Run) -> Result<String, Failure> {
-    let mut backoff = Backoff::new(Step::Verify, run.plan.timeouts.verify);
+    let mut backoff = Backoff::new(Step::Verify, run.plan.limits.timeouts.verify);
     loop {
         run.check_interrupt()?;
         let reason = match run.observe().await {

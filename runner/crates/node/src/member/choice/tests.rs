@@ -6,8 +6,8 @@ use runner_launch::ProcessConfig;
 use runner_policy::defaults::Defaults;
 
 use super::*;
+use crate::connection::trust::Trust;
 use crate::member::node_member::make_plan;
-use crate::setup::trust::Trust;
 use crate::state::StateDir;
 
 /// The node 0 has etcd's default address. The folder `empty` has no data.

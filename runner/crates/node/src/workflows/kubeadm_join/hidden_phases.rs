@@ -35,8 +35,8 @@ impl NodeJoin<'_> {
 
     async fn find_own_member(&mut self) -> Result<Option<MemberId>, Failure> {
         self.load_cluster_settings().await?;
-        let Prepared { plan, setup, .. } = self.join.prepare(false, &self.defaults).await?;
-        let view = View::read(&*setup.cluster()?, &plan.endpoints).await.map_err(|error| {
+        let Prepared { plan, setup, .. } = self.join.prepare(false, &self.defaults, self.host).await?;
+        let view = View::read(&*setup.connect(self.host)?, &plan.endpoints).await.map_err(|error| {
             Failure::new(Outcome::Unreachable, format!("cannot read the cluster: {error}"))
                 .hint("once it answers, run this command again")
         })?;

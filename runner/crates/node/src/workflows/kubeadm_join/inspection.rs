@@ -7,7 +7,7 @@ use runner_kubernetes::static_pods::{Flags, parse_flags};
 use runner_launch::StaticPodLauncher;
 
 use super::NodeJoin;
-use crate::setup::launcher::ChosenLauncher;
+use crate::member::launcher::ChosenLauncher;
 use crate::successor::comparison::compare;
 use crate::successor::old_node::OldNode;
 use crate::successor::own_node::{OwnManifests, describe_missing_files};
@@ -45,7 +45,7 @@ impl NodeJoin<'_> {
 
         let member = self.confirmed.as_ref().map(|replaced| &replaced.member);
         // The run itself reports an API that does not answer.
-        if let Some(api) = self.join.api()?
+        if let Some(api) = self.join.cluster.kubernetes.api(&self.defaults)?
             && let Ok(Some(old)) = OldNode::read(&api, member, name).await
         {
             findings = compare(&own, etcd_flags.as_ref(), &old, &self.purpose.proof.ignored_pods);
@@ -82,7 +82,7 @@ impl NodeJoin<'_> {
 
     /// Fails if kubeadm will refuse to start the kubelet, which a mere preparation does not come to.
     async fn check_name_is_free(&self, name: &str) -> Result<(), Failure> {
-        let Some(api) = self.join.api()? else { return Ok(()) };
+        let Some(api) = self.join.cluster.kubernetes.api(&self.defaults)? else { return Ok(()) };
         if explain_unready_node(&api, name).await != Ok(None) {
             return Ok(());
         }

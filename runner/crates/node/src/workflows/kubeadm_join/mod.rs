@@ -14,22 +14,21 @@ use runner_policy::defaults::documents::layered;
 use runner_policy::resumption::GivenPolicy;
 use tokio_util::sync::CancellationToken;
 
-use self::arguments::JoinArguments;
 use self::inspection::PlannedNode;
 use self::own_cluster::OwnCluster;
 use self::phases::Phases;
 use self::purpose::NodePurpose;
 use super::join::{Prepared, execute_run};
 use super::reset;
+use crate::certificates::stale;
+use crate::connection::route::check_route;
+use crate::connection::trust::Trust;
 use crate::host::Host;
 use crate::kubeadm_config_map;
-use crate::setup::member_setup::MemberSetup;
-use crate::setup::route::check_route;
-use crate::setup::stale_certificates;
-use crate::setup::trust::Trust;
+use crate::member::setup::MemberSetup;
+use crate::request::join::JoinRequest;
 use crate::state::MemberState;
 
-pub mod arguments;
 mod hidden_phases;
 mod input;
 mod inspection;
@@ -74,7 +73,7 @@ pub struct NodeOrder<'a> {
 
 /// A join of this node, with everything that is known before the first command runs.
 struct NodeJoin<'a> {
-    join: &'a dyn JoinArguments,
+    join: &'a JoinRequest,
     purpose: NodePurpose,
     secrets: &'a Secrets,
     documents: Documents,
@@ -104,7 +103,7 @@ struct NodeJoin<'a> {
 }
 
 /// Runs the parts of the join that are not done yet.
-pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host) -> Result<Outcome, Failure> {
+pub async fn run(order: NodeOrder<'_>, join: &JoinRequest, host: &dyn Host) -> Result<Outcome, Failure> {
     let NodeOrder {
         purpose,
         secrets,
@@ -134,7 +133,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
     let arguments = [kubeadm_arguments, input.skipped_by_file].concat();
     let files: Vec<_> = discovery.kubeconfig.iter().map(Path::new).chain([documents.path.as_path()]).collect();
     let digest = input::compute_digest(&arguments, &files, settings.node.patches.as_deref());
-    let has_member = has("manifests/etcd.yaml") || join.data_dir(&settings).join("member").is_dir();
+    let has_member = has("manifests/etcd.yaml") || join.member.data_dir(&settings).join("member").is_dir();
     let is_same_input = folder.has_input(Part::Prepare, &digest);
     done.prepared &= has_member || is_same_input;
     // With an external CA, the operator brings a finished kubelet.conf before kubeadm has configured the kubelet.
@@ -161,7 +160,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
             check_route(chosen, &[format!("https://{endpoint}")], setting).await?;
         }
         if !done.prepared
-            && let Some(note) = stale_certificates::set_aside_kubeadms(&folder.kubernetes, &hosts)?
+            && let Some(note) = stale::set_aside_kubeadms(&folder.kubernetes, &hosts)?
         {
             host.say(&note);
             has_certificates = false;
@@ -175,7 +174,7 @@ pub async fn run(order: NodeOrder<'_>, join: &dyn JoinArguments, host: &dyn Host
 
     let api_port = api_port.or_else(|| documents.node.as_ref()?.bind_port).unwrap_or(DEFAULT_API_PORT);
     // These exist before kubeadm begins if the node was made from an image or was in the cluster before.
-    let trusted = join.trust(&settings).lost().is_none();
+    let trusted = join.cluster.trust.trust(&settings).lost().is_none();
     let can_check = trusted && has_certificates && has("manifests") && finds;
     let mut plan = Plan::driven(&input, &done, can_check).with_kubeadm_arguments(kubeadm_arguments);
     plan.lines.retain(|line| !purpose.prepares_only || line.part <= Part::Check);
@@ -306,7 +305,7 @@ impl NodeJoin<'_> {
         self.host.check_interrupt()?;
         // A run without a member list has changed no cluster, so it can be undone with any cluster's certificates.
         if let Some(seen) = self.state.peek()?.filter(|seen| seen.state.unfinished() && seen.state.members.is_some()) {
-            same_etcd::check(&self.join.prepare(false, &self.defaults).await?, &seen.state).await?;
+            same_etcd::check(&self.join.prepare(false, &self.defaults, self.host).await?, &seen.state, self.host).await?;
         }
         // Never removes a voter. If one has lost its data, the check says what to do.
         if self.state.peek()?.is_some_and(|seen| !seen.state.promoted) {
@@ -335,7 +334,7 @@ impl NodeJoin<'_> {
     /// Whether this command goes on with a change, or repeats a finished join. A check has no journal, so the policy would judge a
     /// further join instead. A voter that has lost its data needs the check.
     fn has_changed_members(&self, earlier: &JournalState) -> bool {
-        let has_data = self.join.data_dir(&layered(&self.defaults, &self.documents)).join("member").is_dir();
+        let has_data = self.join.member.data_dir(&layered(&self.defaults, &self.documents)).join("member").is_dir();
         match earlier.finished {
             _ if !self.prepared_before => false,
             None if !earlier.promoted => earlier.member().is_some() || earlier.replace_intended,
@@ -362,7 +361,7 @@ impl NodeJoin<'_> {
             self.taint_standby(&prepared).await?;
         }
         if journal.state().unfinished() {
-            same_etcd::check(&prepared, journal.state()).await?;
+            same_etcd::check(&prepared, journal.state(), self.host).await?;
             self.host.say("an earlier join of this member is unfinished: resuming it");
             let (plan, mut setup) = MemberSetup::of_unfinished(&journal, &prepared.state, |text| self.host.warn(text))?;
             let given = GivenPolicy {
@@ -395,7 +394,7 @@ impl NodeJoin<'_> {
 
     /// Prepares the member's join, or without `joins` its check. A resumed run takes its check of the API servers from here, too.
     async fn prepare(&self, joins: bool) -> Result<Prepared, Failure> {
-        let mut prepared = self.join.prepare(joins, &self.defaults).await?;
+        let mut prepared = self.join.prepare(joins, &self.defaults, self.host).await?;
         if let Some(check) = &mut prepared.setup.run.endpoint_check {
             check.adds_api_server = true;
         }
@@ -405,7 +404,7 @@ impl NodeJoin<'_> {
     /// Adds to the join what becomes of the member, and whom it replaces.
     async fn choose_purpose(&mut self, prepared: &mut Prepared) -> Result<(), Failure> {
         let earlier = self.state.peek()?.map(|seen| seen.state);
-        self.purpose.apply(prepared, earlier, &mut self.confirmed, self.join, self.host).await
+        self.purpose.apply(prepared, earlier, &mut self.confirmed, self.host).await
     }
 
     /// Reads the cluster's ClusterConfiguration as soon as this node has a kubeconfig, and asks
@@ -415,7 +414,7 @@ impl NodeJoin<'_> {
             return Ok(());
         }
         // Warnings are printed where the documents are applied to the defaults.
-        if let Some(api) = self.join.api()?
+        if let Some(api) = self.join.cluster.kubernetes.api(&self.defaults)?
             && let Some((cluster, _)) = kubeadm_config_map::read(&api).await?
         {
             self.documents.cluster = Some(cluster);
@@ -444,12 +443,12 @@ impl NodeJoin<'_> {
 
     /// Returns the certificates for asking etcd. kubeadm has already written them.
     fn trust(&self) -> Trust {
-        self.join.trust(&layered(&self.defaults, &self.documents))
+        self.join.cluster.trust.trust(&layered(&self.defaults, &self.documents))
     }
 
     /// Whether this node has the manifest or the data of any etcd member.
     fn etcd_is_here(&self) -> bool {
-        let data = self.join.data_dir(&layered(&self.defaults, &self.documents)).join("member");
+        let data = self.join.member.data_dir(&layered(&self.defaults, &self.documents)).join("member");
         let manifest = self.folder.kubernetes.join("manifests/etcd.yaml");
         [data, manifest].iter().any(|path| path.symlink_metadata().is_ok())
     }

@@ -9,7 +9,7 @@ use runner_launch::kubeadm::CommandLine;
 
 use super::NodeJoin;
 use super::inspection::name_node;
-use crate::setup::member_setup::MemberSetup;
+use crate::member::setup::MemberSetup;
 use crate::successor::old_node::OldNode;
 use crate::successor::proof::{OwedProof, has_run_remaining_phases};
 use crate::workflows::join::Prepared;

@@ -4,10 +4,10 @@ use runner_core::pipeline::{Failure, JournalState, Replaced, observe_led};
 use runner_core::runner;
 use runner_core::workflow::{RepeatedReplacement, Role, check_continuation, continue_replacement};
 
-use super::arguments::JoinArguments;
 use crate::host::Host;
 use crate::successor::proof::ProofTerms;
 use crate::workflows::join::Prepared;
+use crate::workflows::replace::confirm_replacement;
 
 /// The member's place in the cluster.
 #[derive(Default)]
@@ -41,7 +41,6 @@ impl NodePurpose {
         prepared: &mut Prepared,
         earlier: Option<JournalState>,
         confirmed: &mut Option<Replaced>,
-        arguments: &dyn JoinArguments,
         host: &dyn Host,
     ) -> Result<(), Failure> {
         if self.ignores_api_endpoint {
@@ -51,7 +50,7 @@ impl NodePurpose {
             prepared.join.role = Role::Standby;
         }
         let Some(old) = &self.replace else { return Ok(()) };
-        let view = observe_led(&*prepared.setup.cluster()?, &prepared.plan.endpoints).await?;
+        let view = observe_led(&*prepared.setup.connect(host)?, &prepared.plan.endpoints).await?;
         match earlier.map_or(RepeatedReplacement::New, |earlier| continue_replacement(&earlier, &view, old)) {
             RepeatedReplacement::Continues(replaces) => {
                 prepared.join.replaces = replaces;
@@ -74,7 +73,8 @@ impl NodePurpose {
         let same = |now: &Replaced| {
             confirmed.as_ref().is_some_and(|before| (before.member.id, before.first) == (now.member.id, now.first))
         };
-        let replaced = arguments.agree(prepared, &view, old, &|now| self.yes || self.prepares_only || same(now)).await?;
+        let agrees = |now: &Replaced| self.yes || self.prepares_only || same(now);
+        let replaced = confirm_replacement(prepared.to_order(), &view, old, agrees, host).await?;
         *confirmed = Some(replaced.clone());
         prepared.join.replaces = Some(replaced);
         Ok(())

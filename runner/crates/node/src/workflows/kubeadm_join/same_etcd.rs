@@ -6,10 +6,11 @@ use runner_core::cluster::{ClusterError, View};
 use runner_core::pipeline::{Failure, JournalState, Outcome};
 use runner_core::runner;
 
+use crate::host::Host;
 use crate::workflows::join::Prepared;
 
 /// Succeeds only if the command's endpoints are known to lead to the cluster of the unfinished run.
-pub(super) async fn check(command: &Prepared, run: &JournalState) -> Result<(), Failure> {
+pub(super) async fn check(command: &Prepared, run: &JournalState, host: &dyn Host) -> Result<(), Failure> {
     let planned = run.begun.iter().flat_map(|begun| &begun.plan.endpoints);
     let mut known: Vec<String> = planned.chain(run.endpoints()).cloned().collect();
     known.sort();
@@ -20,7 +21,7 @@ pub(super) async fn check(command: &Prepared, run: &JournalState) -> Result<(), 
         return Ok(());
     }
 
-    let cluster = command.setup.cluster()?;
+    let cluster = command.setup.connect(host)?;
     let compare = async {
         let id = match &run.members {
             Some(list) => list.cluster_id,

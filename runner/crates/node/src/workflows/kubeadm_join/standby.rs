@@ -7,7 +7,7 @@ use runner_policy::defaults::documents::layered;
 
 use super::NodeJoin;
 use super::inspection::name_node;
-use crate::setup::launcher::ChosenLauncher;
+use crate::member::launcher::ChosenLauncher;
 use crate::workflows::join::Prepared;
 
 impl NodeJoin<'_> {
@@ -26,7 +26,7 @@ impl NodeJoin<'_> {
             return Ok(());
         }
         let name = name_node(prepared);
-        let Some(api) = self.join.api()? else {
+        let Some(api) = self.join.cluster.kubernetes.api(&self.defaults)? else {
             self.host.warn(&format!("not checked whether the Node {name} is tainted, because Kubernetes is not used"));
             return Ok(());
         };

@@ -8,7 +8,7 @@ use runner_policy::paths::absolute;
 use runner_recovery::{Clues, Recovery};
 use tokio::time::timeout;
 
-use crate::discovery::discovered;
+use crate::connection::discovery::discovered;
 use crate::member::NodeMember;
 
 /// Without a quorum, an API server answers from its cache or not at all.

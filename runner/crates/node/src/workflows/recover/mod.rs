@@ -8,18 +8,19 @@ use runner_core::runner;
 use runner_recovery::{GivenPrograms, Proposal, Recovery, RecoveryJournal, Request};
 
 use self::messages::Messages;
-use crate::host::Host;
+use crate::connection::trust::Connection;
+use crate::connection::urls::endpoint;
+use crate::host::{Host, Interruptible};
 use crate::member::NodeMember;
 use crate::member::elsewhere::check_runs_here;
 use crate::member::evidence::Evidence;
 use crate::member::lost_starter::check_before_recovery;
-use crate::member::record::{connect, use_connection};
+use crate::member::record::connect;
 use crate::member::seal::check_stays_stopped;
+use crate::member::setup::MemberSetup;
 use crate::member::supervisor::Action;
-use crate::setup::member_setup::MemberSetup;
-use crate::setup::trust::Connection;
+use crate::own_policy::notify_of_recovery;
 use crate::state::{MemberState, StateDir};
-use crate::urls::endpoint;
 
 mod clues;
 mod messages;
@@ -67,7 +68,9 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
             failure.hints.extend(needs_higher_bump.then(|| "after that, run this command again".to_owned()));
             return Err(failure);
         }
-        use_connection(&mut recovery.setup, args.connection)?;
+        let mut setup = MemberSetup::decode(&recovery.setup)?;
+        setup.trust = (args.connection)(Some(&setup.trust));
+        recovery.setup = setup.encode()?;
         return continue_recovery(&state, &journal, recovery, timeout, host).await.map(Some);
     }
 
@@ -75,7 +78,7 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     let (state, setup) = (member.state.clone(), member.config.encode()?);
     let no_join_meanwhile = state.journal()?;
     let journal = RecoveryJournal::lock(state.folder())?;
-    let local = connect(&member.plan_run(host.defaults()), &setup)?;
+    let local = connect(&member.plan_run(host.defaults()), &setup, host)?;
     if let Some(done) = Recovery::find_repeated(state.folder(), &local, &args.request).await? {
         if args.is_dry_run {
             host.say("this recovery is done already");
@@ -90,7 +93,7 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
     let request = Request { endpoints, ..args.request };
     let has_snapshot = request.snapshot.is_some();
     let clues = clues::collect(&member, host.defaults()).await;
-    check_runs_here(&member).await?;
+    check_runs_here(&member, host).await?;
     let proposal = Proposal::make(&local, request, args.programs, &clues, &journal).await?;
     check_stays_stopped(&member, host.defaults()).await?;
     check_before_recovery(&member, has_snapshot).await?.iter().for_each(|warning| host.warn(warning));
@@ -166,7 +169,7 @@ pub async fn resume(state: &MemberState, host: &dyn Host) -> Result<Ending, Fail
 /// Undoes an unfinished recovery.
 pub async fn roll_back(state: &MemberState, host: &dyn Host) -> Result<Recovery, Failure> {
     let (journal, mut recovery) = open_unfinished(state)?;
-    let local = connect(&recovery.plan, &recovery.setup)?;
+    let local = connect(&recovery.plan, &recovery.setup, host)?;
     let messages = Messages::new(state, &recovery, host);
     let ended = runner_recovery::roll_back(&local, &journal, &mut recovery).await;
     messages.write_record(&recovery, &ended);
@@ -176,7 +179,7 @@ pub async fn roll_back(state: &MemberState, host: &dyn Host) -> Result<Recovery,
 /// Closes an unfinished recovery that can no longer be undone, and starts nothing.
 pub async fn abandon(state: &MemberState, host: &dyn Host) -> Result<(), Failure> {
     let (journal, mut recovery) = open_unfinished(state)?;
-    let local = connect(&recovery.plan, &recovery.setup)?;
+    let local = connect(&recovery.plan, &recovery.setup, host)?;
     let messages = Messages::new(state, &recovery, host);
     runner_recovery::abandon(&local, &journal, &mut recovery, &messages).await?;
     host.say(&format!("closed the recovery: {} has the new data, and was not started", recovery.plan.name));
@@ -199,13 +202,16 @@ async fn continue_recovery(
     timeout: Duration,
     host: &dyn Host,
 ) -> Result<Ending, Failure> {
-    let local = connect(&recovery.plan, &recovery.setup)?;
-    let interrupt = host.listen();
+    let local = connect(&recovery.plan, &recovery.setup, host)?;
+    let interrupt = host.listen(Interruptible::Join);
     let messages = Messages::new(state, &recovery, host);
     let ended = runner_recovery::run(&local, journal, &mut recovery, timeout, &interrupt, &messages).await;
     let record = messages.write_record(&recovery, &ended);
     if let Ok(config) = MemberSetup::decode(&recovery.setup) {
-        interrupt.undo.run_until_cancelled(host.notify(&record, config.trust, recovery.plan.client_urls.clone())).await;
+        interrupt
+            .undo
+            .run_until_cancelled(notify_of_recovery(&record, config.trust, recovery.plan.client_urls.clone(), host))
+            .await;
     }
     Ok(Ending { recovery, is_changed: true, ended })
 }

@@ -40,7 +40,7 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
     let installation = installation
         .ok_or_else(|| Failure::bad_input("runner does not start this member").hint("start it as you did before"))?;
     let mut plan = member.plan_run(host.defaults());
-    let client = member.config.cluster_without_quorum()?;
+    let client = member.config.connect_without_quorum(host)?;
     let members = [known.members.clone().unwrap_or_default().members, member.config.left_behind.clone()].concat();
     let earlier = EarlierCluster { client: &*client, members, ignored: &order.ignored_members };
 
@@ -50,13 +50,15 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
     let restored =
         NodeMember::open(plan.clone(), member.config.clone(), member.state.clone(), Default::default(), host).await;
     let caller = Caller::Start { names_data: order.current_data.is_some() };
-    restored.check_start(installation.get_launcher(), caller, &order.ignored_members).await.map_err(|mut refusal| {
-        let is_unused = !Staging::of(&installation).may_have_served(members.members.len());
-        if refusal.code() == Some(Code::OtherClusterRuns) && members.members.len() > 1 && is_unused {
-            refusal.hints.insert(0, SAME_FLAGS_HINT.to_owned());
-        }
-        refusal
-    })?;
+    restored.check_start(installation.get_launcher(), caller, &order.ignored_members, host).await.map_err(
+        |mut refusal| {
+            let is_unused = !Staging::of(&installation).may_have_served(members.members.len());
+            if refusal.code() == Some(Code::OtherClusterRuns) && members.members.len() > 1 && is_unused {
+                refusal.hints.insert(0, SAME_FLAGS_HINT.to_owned());
+            }
+            refusal
+        },
+    )?;
 
     warning.iter().for_each(|warning| host.warn(warning));
     // This comes before the record, with which the data's ids are no longer new.

@@ -8,9 +8,9 @@ use runner_launch::{ClusterQuota, resolved};
 use super::{StartOrder, refuse_named_folder};
 use crate::host::Host;
 use crate::member::NodeMember;
+use crate::member::launcher::ChosenLauncher;
 use crate::member::lost_starter::refuse_other_data_dir;
 use crate::member::node_member::{StartedBy, read_identity};
-use crate::setup::launcher::ChosenLauncher;
 
 /// Gives the member the data directory and the image that the operator has named, and its cluster's quota.
 pub(super) async fn update(member: &mut NodeMember, order: &StartOrder<'_>, host: &dyn Host) -> Result<(), Failure> {
@@ -54,7 +54,7 @@ async fn use_data(member: &mut NodeMember, named: &Path) -> Result<(), Failure> 
 /// A member with a smaller quota than its database stops the writes of the whole cluster.
 async fn use_voters_quota(member: &mut NodeMember, host: &dyn Host) -> Result<(), Failure> {
     let endpoints = member.list_all_endpoints();
-    let quotas = member.config.cluster_without_quorum()?.voter_quotas(&endpoints).await;
+    let quotas = member.config.connect_without_quorum(host)?.etcd.voter_quotas(&endpoints).await;
     if !quotas.is_empty()
         && let Some(finding) = member.config.launcher.use_quota(ClusterQuota::of_voters(&quotas))
     {
