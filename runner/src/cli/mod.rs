@@ -19,7 +19,7 @@ use self::commands::{
 };
 use self::help::{habits, long_help, program_name, short_help};
 use self::invocation::context::{CommandResult, Context, Global};
-use self::invocation::printed_commands::PrintedCommands;
+use self::invocation::renderer::CommandRenderer;
 use self::invocation::telemetry::{self, Telemetry};
 use self::invocation::{active_profile, core_files};
 use self::print::failure::{FailurePrinter, print_usage_json};
@@ -164,11 +164,10 @@ impl crate::Distribution {
 }
 
 fn run(distribution: Distribution) -> ExitCode {
-    runner_core::printed_command::start_marking();
     let words: Vec<_> = std::env::args_os().collect();
     if let Some(arguments) = kubeadm::find_arguments(&words) {
         return kubeadm::run(words[0].as_ref(), arguments, distribution.name()).unwrap_or_else(|failure| {
-            Printer::detect(ColorChoice::default()).print_error(&failure.message, &failure.hints);
+            CommandRenderer::named(distribution.name()).print_error(&failure, Printer::detect(ColorChoice::default()));
             ExitCode::from(failure.outcome.exit_status())
         });
     }
@@ -199,11 +198,11 @@ fn run(distribution: Distribution) -> ExitCode {
     let defaults = active_profile::defaults(&distribution, cli.profile);
     let in_force = defaults.as_ref().unwrap_or(&helpful);
     command = command.name(leak_program_name(in_force));
-    let commands = PrintedCommands::new(&command, &matches, kubeadm_line::is_kubeadm_flag);
+    let renderer = CommandRenderer::new(&command, &matches, kubeadm_line::is_kubeadm_flag);
     let telemetry = Telemetry::new(&matches);
     let subcommand = matches.subcommand_name().unwrap_or_default().to_owned();
     let failures =
-        FailurePrinter { printer, output: cli.global.output, subcommand, commands: commands.clone(), tally: Arc::default() };
+        FailurePrinter { printer, output: cli.global.output, subcommand, renderer: renderer.clone(), tally: Arc::default() };
     let failed = |error: &Failure| {
         failures.print(error);
         ExitCode::from(error.outcome.exit_status())
@@ -230,7 +229,7 @@ fn run(distribution: Distribution) -> ExitCode {
         }
     };
     let tally = Arc::clone(&failures.tally);
-    let context = Context { global: cli.global, printer, defaults, commands, telemetry: telemetry.clone(), tally };
+    let context = Context { global: cli.global, printer, defaults, renderer, telemetry: telemetry.clone(), tally };
     let ended = runtime.block_on(cli.command.run(&context));
     telemetry.finish(ended.as_ref().map_or_else(|error| error.outcome.exit_status(), |status| status.code()), printer);
     // Threads that still compile plugins must not delay the exit.

@@ -10,6 +10,9 @@ use runner_config::grants::Grants;
 use runner_core::call_facts::CallFacts;
 use runner_core::cluster::MemberId;
 use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::message::Message;
+use runner_core::message::testing::Plain as _;
+use runner_core::message::testing::WithoutFlags;
 use runner_core::pipeline::{FailurePolicy, FaultKind, Mode, PluginFault, Sample, Verdict};
 use runner_core::terms::Step;
 use runner_harness::facts::{newcomer, view};
@@ -30,8 +33,9 @@ static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 #[derive(Default)]
 struct Seen(Mutex<Vec<EventKind>>);
 
-impl EventSink for Seen {
-    fn emit(&self, event: Event) {
+impl EventSink<Message> for Seen {
+    fn emit(&self, event: Event<Message>) {
+        let event = event.render(&WithoutFlags);
         self.0.lock().unwrap().push(event.kind);
     }
 }
@@ -196,14 +200,14 @@ async fn a_misdeed_while_it_checks_its_settings_refuses_the_plugin() {
             .ready()
             .await
             .unwrap_err();
-        assert!(error.message.starts_with(message), "{}", error.message);
+        assert!(error.message.plain().starts_with(message), "{}", error.message.plain());
     }
     let config = hostile("validate", "panic-with-a-word");
     let error = Plugins::load(vec![config], Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())))
         .ready()
         .await
         .unwrap_err();
-    assert_eq!(error.hints, ["it logged: about to panic"]);
+    assert_eq!(error.hints.plain(), ["it logged: about to panic"]);
 }
 
 #[tokio::test]

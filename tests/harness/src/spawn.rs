@@ -7,7 +7,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
@@ -148,6 +148,13 @@ impl Drop for Spawned {
 }
 
 impl Finished {
+    /// Returns the id in each `runner remove` that stderr advises.
+    pub fn list_advised_removals(&self) -> Vec<u64> {
+        let commands = self.stderr.split("`runner remove ").skip(1);
+        let ids = commands.filter_map(|rest| rest.split(|c: char| !c.is_ascii_hexdigit()).next());
+        ids.filter_map(|id| u64::from_str_radix(id, 16).ok()).collect()
+    }
+
     /// The exit code, or `None` if a signal ended it.
     pub fn code(&self) -> Option<i32> {
         self.status.code()

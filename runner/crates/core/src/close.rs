@@ -5,20 +5,20 @@ use std::path::Path;
 
 use async_trait::async_trait;
 
-use crate::Problem;
-use crate::cluster::remedy::{Only, Remedy};
+use crate::cluster::remedy::Remedy;
 use crate::cluster::{MemberId, MemberList};
+use crate::message::{Message, Only};
 use crate::pipeline::{Beginning, DataDir, Failure, Identity, Journal, JournalState, Operation, Outcome, Record, RunPlan};
-use crate::runner;
 use crate::workflow::Join;
+use crate::{Problem, message, runner};
 
 /// What the operator is told while a run is closed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
     /// What was done.
-    Info(String),
+    Info(Message),
     /// What is left to do.
-    Warning(String),
+    Warning(Message),
 }
 
 /// The files that a join has left on this node.
@@ -75,28 +75,28 @@ pub fn abandon(
         match discard_copy(journal.state()) {
             Ok(false) => {}
             Ok(true) => {
-                notify(Notice::Info("removed the copy of the database that the run had made".to_owned()));
+                notify(Notice::Info("removed the copy of the database that the run had made".into()));
                 untouched = "nothing else was changed";
             }
-            Err(problem) => notify(Notice::Warning(format!(
+            Err(problem) => notify(Notice::Warning(message!(
                 "cannot remove the copy of the database that the run had made: {}; it holds every secret of the \
                  cluster: {}",
                 problem.message,
-                problem.hints.join("; ")
+                Message::join(&problem.hints, "; ")
             ))),
         }
     }
 
     write(journal, Record::Finished { outcome: Outcome::Overtaken })?;
     notify(Notice::Info(match journal.state().member() {
-        Some(id) => format!(
+        Some(id) => message!(
             "the run of {name} is closed; {untouched}: its member {id}, its etcd and its data are as they were. If \
              its cluster still exists, {} starts it and {} takes it over; while it is a \
              learner, no other node can join",
-            runner!("start"),
-            runner!("join")
+            runner!(Start),
+            runner!(Join)
         ),
-        None => format!("the run of {name} is closed; {untouched}"),
+        None => message!("the run of {name} is closed; {untouched}"),
     }));
     Ok(())
 }
@@ -130,7 +130,7 @@ pub async fn close_without_certificate(
     let cause = format!("{cause}, and so are the member's manifest and data");
     if operation == Operation::Resume {
         return Err(Failure::bad_input(format!("{cause}: there is nothing to resume"))
-            .hint(format!("close the run with {}; then join the node again", Remedy::Rollback)));
+            .hint(message!("close the run with {}; then join the node again", Remedy::Rollback)));
     }
 
     // `kubeadm reset` leaves a write-ahead log that is apart from the data.
@@ -138,7 +138,7 @@ pub async fn close_without_certificate(
         files.set_data_aside(&whose).await.map_err(Failure::launch)?;
     }
     write(journal, Record::Finished { outcome: Outcome::Overtaken })?;
-    notify(Notice::Info(format!("{cause}: the node was reset, and the run is closed")));
+    notify(Notice::Info(message!("{cause}: the node was reset, and the run is closed")));
     if let Some(warning) = describe_leftover_learner(journal.state(), plan) {
         notify(Notice::Warning(warning));
     }
@@ -172,17 +172,17 @@ fn close_before_any_change(
     notify: &dyn Fn(Notice),
 ) -> Result<Outcome, Failure> {
     let is_removed = files.discard_copy(journal.state()).map_err(|problem| {
-        Failure::bad_input(format!("{cause}, and its copy of the database cannot be removed: {}", problem.message)).hint(
-            format!(
+        Failure::bad_input(message!("{cause}, and its copy of the database cannot be removed: {}", problem.message)).hint(
+            message!(
                 "the copy holds every secret of the cluster: run {} again when the disk can be written to",
-                runner!("rollback")
+                runner!(Rollback)
             ),
         )
     })?;
     write(journal, Record::Finished { outcome: Outcome::RolledBackOnRequest })?;
 
     let copy = if is_removed { "its copy of the database is removed, and " } else { "" };
-    notify(Notice::Info(format!("{cause}; it had not changed the cluster yet: {copy}the run is closed")));
+    notify(Notice::Info(message!("{cause}; it had not changed the cluster yet: {copy}the run is closed")));
     Ok(Outcome::RolledBackOnRequest)
 }
 
@@ -190,27 +190,27 @@ fn ask_for_certificate(cause: &str, possible_voter: Option<MemberId>) -> Failure
     let mut failure = Failure::bad_input(format!("{cause}: runner cannot read the cluster without it"))
         .hint("restore the file from a backup or another control-plane node, and run the same command again");
     if let Some(id) = possible_voter {
-        failure = failure.hint(format!(
+        failure = failure.hint(message!(
             "its member {id} may have a vote: check with {} on another control-plane node; {}",
-            runner!("status").elsewhere(),
+            runner!(Status).elsewhere(),
             Remedy::remove(id, Only::GoneForGood)
         ));
     }
-    failure.hint(Remedy::Abandon { only: Only::ClusterGone }.to_string())
+    failure.hint(Remedy::Abandon { only: Only::ClusterGone })
 }
 
 /// Only the cluster knows whether the member has left, and no other node can join while it is a
 /// learner.
-fn describe_leftover_learner(state: &JournalState, plan: &RunPlan) -> Option<String> {
+fn describe_leftover_learner(state: &JournalState, plan: &RunPlan) -> Option<Message> {
     match state.member() {
-        Some(id) => Some(format!(
+        Some(id) => Some(message!(
             "this node cannot tell whether its member {id} has left the cluster: check on another control-plane node; {}",
             Remedy::remove(id, Only::Learner)
         )),
-        None if state.add_intents > 0 => Some(format!(
+        None if state.add_intents > 0 => Some(message!(
             "this node cannot tell whether its member was added: run {} on another control-plane \
              node, and if it shows a learner with the peer URL {}, remove that learner",
-            runner!("status").elsewhere(),
+            runner!(Status).elsewhere(),
             plan.peer_urls.join(", ")
         )),
         None => None,

@@ -9,7 +9,8 @@ use jiff::Timestamp;
 
 use crate::cluster::MemberList;
 use crate::event::{EventKind, Usage};
-use crate::pipeline::{Answer, Failure, FaultKind, Finding, PluginFault, Verdict, Waiver};
+use crate::message::Message;
+use crate::pipeline::{Answer, Failure, FaultKind, Finding, PluginFault, PluginFinding, Verdict, Waiver};
 use crate::terms::{FailurePolicy, Mode, Outcome, Severity, VerdictKind};
 
 /// The code of the finding that one rule has failed while another one refuses. If waivers lift that refusal, the failure counts.
@@ -27,9 +28,9 @@ pub struct Ruling {
     /// Why, unless the plugin has no objection.
     pub reason: String,
     /// What a health check has found, each with the reason of the waiver that covers it.
-    pub findings: Vec<(Finding, Option<String>)>,
-    /// The events about waivers that have expired, or that cannot match.
-    waiver_events: Vec<EventKind>,
+    pub findings: Vec<(PluginFinding, Option<String>)>,
+    /// The findings about waivers that have expired, or that cannot match.
+    pub idle_waivers: Vec<Finding>,
     effect: Effect,
     usage: Usage,
 }
@@ -61,14 +62,14 @@ pub enum Round {
 
 impl Ruling {
     /// Judges a health check's answer about the cluster with these members. Waivers expire by `now`.
-    pub fn of_check(answer: Answer<Vec<Finding>>, mode: Mode, list: &MemberList, now: Timestamp) -> Self {
+    pub fn of_check(answer: Answer<Vec<PluginFinding>>, mode: Mode, list: &MemberList, now: Timestamp) -> Self {
         let ruling = Self::new(&answer, mode);
         match answer.result {
             Ok(findings) => {
                 let failed_rule = findings.iter().find(|finding| finding.code == FAILED_RULE_CODE).cloned();
                 let ruling = ruling.with_findings(findings, &answer.waivers, list, now);
                 match failed_rule.filter(|_| ruling.verdict == VerdictKind::Pass) {
-                    Some(Finding { message, .. }) => {
+                    Some(PluginFinding { message, .. }) => {
                         let fault = PluginFault { kind: FaultKind::Error, message, log: Vec::new() };
                         ruling.with_fault(fault, answer.failure_policy)
                     }
@@ -89,12 +90,10 @@ impl Ruling {
     }
 
     /// Returns the events that report this, in their order.
-    pub fn list_events(&self) -> Vec<EventKind> {
+    pub fn list_events(&self) -> Vec<EventKind<Message>> {
         let is_monitored = self.mode == Mode::Monitor;
-        let findings = self
-            .findings
-            .iter()
-            .map(|(finding, waived)| describe_finding(&self.plugin, finding, waived.clone(), is_monitored));
+        let findings =
+            self.findings.iter().map(|(finding, waived)| finding.to_event(&self.plugin, waived.clone(), is_monitored));
         let verdict = EventKind::PluginVerdict {
             plugin: self.plugin.clone(),
             verdict: if is_monitored { VerdictKind::Monitored } else { self.verdict },
@@ -102,7 +101,14 @@ impl Ruling {
             reason: self.reason.clone(),
             usage: self.usage,
         };
-        findings.chain(self.waiver_events.iter().cloned()).chain([verdict]).collect()
+        findings.chain(self.idle_waivers.iter().map(Finding::to_event)).chain([verdict]).collect()
+    }
+
+    /// Whether the plugin's own remedies for its refusal name the override already.
+    pub(crate) fn advises_override(&self) -> bool {
+        let errors =
+            self.findings.iter().filter(|(finding, waived)| finding.severity == Severity::Error && waived.is_none());
+        errors.filter_map(|(finding, _)| finding.remedy.as_ref()).any(|remedy| remedy.contains("--override-policy"))
     }
 
     fn new<T>(answer: &Answer<T>, mode: Mode) -> Self {
@@ -112,13 +118,13 @@ impl Ruling {
             verdict: VerdictKind::Pass,
             reason: String::new(),
             findings: Vec::new(),
-            waiver_events: Vec::new(),
+            idle_waivers: Vec::new(),
             effect: Effect::None,
             usage: answer.usage,
         }
     }
 
-    fn with_findings(mut self, findings: Vec<Finding>, waivers: &[Waiver], list: &MemberList, now: Timestamp) -> Self {
+    fn with_findings(mut self, findings: Vec<PluginFinding>, waivers: &[Waiver], list: &MemberList, now: Timestamp) -> Self {
         let (expired, valid): (Vec<&Waiver>, Vec<&Waiver>) = waivers.iter().partition(|waiver| waiver.expired(now));
         let mut errors = Vec::new();
         for finding in findings {
@@ -131,12 +137,15 @@ impl Ruling {
         }
         for waiver in expired {
             let is_needed = errors.iter().any(|finding| waiver.covers(finding, list));
-            self.waiver_events.push(waiver.expiry(&self.plugin, is_needed));
+            self.idle_waivers.push(waiver.expiry(&self.plugin, is_needed));
         }
-        self.waiver_events.extend(valid.iter().filter_map(|waiver| waiver.explain_miss(&self.plugin, &errors)));
+        self.idle_waivers.extend(valid.iter().filter_map(|waiver| waiver.explain_miss(&self.plugin, &errors)));
 
-        let Some(refusal) = find_refusal(Outcome::PluginRefused, &self.plugin, &errors) else { return self };
-        let reason = if self.mode == Mode::Monitor { errors[0].message.clone() } else { refusal.message.clone() };
+        let Some(first) = errors.first() else { return self };
+        let headline = format!("{}: {}{}", self.plugin, first.message, count_further(errors.len()));
+        let mut refusal = Failure::new(Outcome::PluginRefused, headline.clone());
+        refusal.hints.extend(errors.iter().filter_map(|error| error.remedy.as_ref()).map(Message::from));
+        let reason = if self.mode == Mode::Monitor { first.message.clone() } else { headline };
         Self { verdict: VerdictKind::Reject, reason, effect: Effect::Stop(refusal), ..self }
     }
 
@@ -194,30 +203,18 @@ pub fn conclude_round(rulings: &[Ruling]) -> Round {
     pause.map_or(Round::Approved, |pause| Round::Waiting { pause, reasons })
 }
 
-/// Returns the refusal for these findings: the first error's message, and every error's remedy. `None` if there is no
-/// error.
-pub(crate) fn find_refusal(outcome: Outcome, plugin: &str, findings: &[Finding]) -> Option<Failure> {
-    let errors: Vec<&Finding> = findings.iter().filter(|f| f.severity == Severity::Error).collect();
-    let first = errors.first()?;
-    let who = if plugin.is_empty() { String::new() } else { format!("{plugin}: ") };
-    let more = if errors.len() > 1 { format!(" (and {} more)", errors.len() - 1) } else { String::new() };
-    let mut failure = Failure::new(outcome, format!("{who}{}{more}", first.message));
-    failure.hints = errors.iter().filter_map(|f| f.remedy.clone()).collect();
+/// Returns the refusal for runner's own findings: the first error's message, and every error's remedy. `None` if there is no error.
+pub(crate) fn find_refusal(outcome: Outcome, findings: &[Finding]) -> Option<Failure> {
+    let errors: Vec<&Finding> = findings.iter().filter(|finding| finding.severity == Severity::Error).collect();
+    let mut failure = Failure::new(outcome, errors.first()?.message.clone());
+    failure.message.push(count_further(errors.len()));
+    failure.hints = errors.iter().filter_map(|error| error.remedy.clone()).collect();
     Some(failure)
 }
 
-/// Returns the event that reports a finding.
-pub(crate) fn describe_finding(source: &str, finding: &Finding, waived: Option<String>, monitored: bool) -> EventKind {
-    EventKind::Finding {
-        source: source.to_owned(),
-        severity: finding.severity,
-        code: finding.code.clone(),
-        message: finding.message.clone(),
-        remedy: finding.remedy.clone(),
-        member: finding.member.clone(),
-        waived,
-        monitored,
-    }
+/// Returns what follows the first of this many errors.
+fn count_further(errors: usize) -> String {
+    if errors > 1 { format!(" (and {} more)", errors - 1) } else { String::new() }
 }
 
 fn select_enforced(rulings: &[Ruling]) -> impl Iterator<Item = &Ruling> {

@@ -11,20 +11,26 @@ use crate::cluster::oracle::Forecast;
 use crate::summary::RunSummary;
 use crate::terms::{LogLevel, Outcome, RunKind, Severity, Step, VerdictKind};
 
+pub use self::rendering::RenderingSink;
+
+mod rendering;
+
 /// An event. Serialised flat: `{"at": "…", "kind": "…", …}`.
+///
+/// A run emits events with [messages](crate::message::Message). Readers get them [rendered](Event::render), with strings.
 #[derive(Clone, Debug, Serialize)]
-pub struct Event {
+pub struct Event<Text = String> {
     /// When it happened.
     pub at: Timestamp,
     /// What happened.
     #[serde(flatten)]
-    pub kind: EventKind,
+    pub kind: EventKind<Text>,
 }
 
 /// What happened. Any release can add kinds: readers must ignore the kinds that they do not know.
 #[derive(Clone, Debug, Serialize)]
 #[serde(tag = "kind", rename_all = "kebab-case", rename_all_fields = "camelCase")]
-pub enum EventKind {
+pub enum EventKind<Text = String> {
     /// A run began, or `resume` or `rollback` continued it.
     RunStarted {
         /// The run's id.
@@ -89,14 +95,14 @@ pub enum EventKind {
         #[serde(serialize_with = "millis", rename = "durationMs")]
         duration: Duration,
         /// The result in a few words.
-        summary: String,
+        summary: Text,
     },
     /// A step failed.
     StepFailed {
         /// The step.
         step: Step,
         /// The reason.
-        error: String,
+        error: Text,
     },
     /// A check reported a finding.
     Finding {
@@ -107,9 +113,9 @@ pub enum EventKind {
         /// A stable identifier for this kind of finding.
         code: String,
         /// What was found.
-        message: String,
+        message: Text,
         /// What to do about it, if known.
-        remedy: Option<String>,
+        remedy: Option<Text>,
         /// The member that the finding is about, if any.
         member: Option<String>,
         /// The reason for which the policy waives the finding, so that it does not refuse the join. `None` if it is not
@@ -125,14 +131,14 @@ pub enum EventKind {
         /// The step that waits.
         step: Step,
         /// The reason for the wait.
-        reason: String,
+        reason: Text,
         /// The time left before the run gives up, or `None` if the wait has no fixed end.
         #[serde(serialize_with = "optional_millis", rename = "leftMs")]
         left: Option<Duration>,
     },
     /// The forecast for a membership change that the run is about to request: what etcd will answer, and which losses
     /// the cluster survives.
-    Forecast(Forecast),
+    Forecast(Forecast<Text>),
     /// The member was added to the member list.
     MemberAdded {
         /// The member's id.
@@ -150,16 +156,16 @@ pub enum EventKind {
         /// The step.
         step: Step,
         /// What was undone, in a few words.
-        summary: String,
+        summary: Text,
     },
     /// The undo of a step failed: an operator must act.
     UndoFailed {
         /// The step.
         step: Step,
         /// The reason.
-        error: String,
+        error: Text,
         /// What the operator must do.
-        remedy: String,
+        remedy: Text,
     },
     /// The run ended.
     RunFinished {
@@ -168,9 +174,9 @@ pub enum EventKind {
         /// The command's exit status.
         exit_status: u8,
         /// The result in one sentence.
-        message: String,
+        message: Text,
         /// What to do next, one line each.
-        hints: Vec<String>,
+        hints: Vec<Text>,
         /// The time since [`EventKind::RunStarted`].
         #[serde(serialize_with = "millis", rename = "durationMs")]
         duration: Duration,
@@ -246,24 +252,26 @@ pub struct Usage {
 }
 
 /// A receiver of events. Must not block: a slow receiver buffers or drops events itself.
-pub trait EventSink: Send + Sync {
+pub trait EventSink<Text = String>: Send + Sync {
     /// Receives one event.
-    fn emit(&self, event: Event);
+    fn emit(&self, event: Event<Text>);
 }
 
 /// A receiver that discards every event.
 pub struct NullSink;
 
-impl EventSink for NullSink {
-    fn emit(&self, _: Event) {}
+impl<Text> EventSink<Text> for NullSink {
+    fn emit(&self, _: Event<Text>) {}
+}
+
+impl<Text> Event<Text> {
+    /// Creates an event with the current time.
+    pub fn now(kind: EventKind<Text>) -> Self {
+        Self { at: clock::now(), kind }
+    }
 }
 
 impl Event {
-    /// Creates an event with the current time.
-    pub fn now(kind: EventKind) -> Self {
-        Self { at: clock::now(), kind }
-    }
-
     /// Returns the kind's name in kebab-case, as serialised.
     pub fn name(&self) -> String {
         let value = serde_json::to_value(self).unwrap_or_default();
@@ -271,8 +279,8 @@ impl Event {
     }
 }
 
-impl<T: EventSink + ?Sized> EventSink for std::sync::Arc<T> {
-    fn emit(&self, event: Event) {
+impl<Text, T: EventSink<Text> + ?Sized> EventSink<Text> for std::sync::Arc<T> {
+    fn emit(&self, event: Event<Text>) {
         (**self).emit(event);
     }
 }

@@ -8,14 +8,15 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::code::Code;
+use crate::message::Message;
 use crate::pipeline::Failure;
-use crate::refusal::Code;
 use crate::requirement::{AppliedPolicy, PolicyId, Requirement};
 use crate::stored_key::{self, KeyError};
 use crate::summary::Author;
 use crate::text::quote_for_shell;
 use crate::user_file::describe_excess;
-use crate::{clock, runner};
+use crate::{clock, message, runner};
 
 mod edit;
 mod marker;
@@ -92,7 +93,7 @@ impl PolicyKeys {
         let mut stored: Vec<_> = self.list_stored_keys().map(|(key, value)| decode_policy(key, value)).collect();
         if stored.len() > MAX_POLICIES || self.values.keys().filter(|key| is_below_prefix(key)).count() >= Self::MAX_KEYS {
             let text = format!("there are too many keys that begin with {}", Self::PREFIX);
-            let hint = format!("a cluster stores at most {MAX_POLICIES} policies; {} lists them", runner!("policy get"));
+            let hint = message!("a cluster stores at most {MAX_POLICIES} policies; {} lists them", runner!(PolicyGet));
             stored.push(Err(Failure::refusal(Code::PolicyUnusable, text).hint(hint)));
         }
         stored
@@ -140,7 +141,7 @@ impl PolicyKeys {
             Ok(requirement) => requirement?.find_objection(applied),
             Err(damaged) => Some(Failure::refusal(
                 Code::PolicyRequired,
-                format!("cannot read which policy the cluster requires: {}", damaged.message),
+                message!("cannot read which policy the cluster requires: {}", damaged.message),
             )),
         }
     }
@@ -167,8 +168,9 @@ impl PolicyKeys {
             Ok(requirement) => Ok(requirement),
             Err(KeyError::Later(key)) => Ok(Some(Requirement::of_later_release(key))),
             Err(KeyError::Damaged) => {
-                let (replace, lift) = (runner!("policy require FILE"), runner!("policy require --lift"));
-                let text = format!("the key {} is damaged; {replace} replaces it, and {lift} lifts it", Requirement::KEY);
+                let (replace, lift) = (runner!(PolicyRequire, "FILE"), runner!(PolicyRequire, "--lift"));
+                let text =
+                    message!("the key {} is damaged; {} replaces it, and {} lifts it", Requirement::KEY, replace, lift);
                 Err(Failure::refusal(Code::PolicyRequired, text))
             }
         }
@@ -197,19 +199,21 @@ impl StoredPolicy {
 }
 
 /// Returns the refusal of a change because the stored policy of this name cannot be used.
-pub fn refuse_stored(name: &str, cause: &str) -> Failure {
+pub fn refuse_stored(name: &str, cause: impl Into<Message>) -> Failure {
     let name = stored_key::show_key(name.as_bytes());
-    Failure::refusal(Code::PolicyUnusable, format!("the cluster's policy {name} cannot be used: {cause}")).hint(format!(
-        "ask its owner to store it again with {}, or to run {}",
-        runner!("policy apply FILE"),
-        runner!("policy delete {}", quote_for_shell(&name))
-    ))
+    Failure::refusal(Code::PolicyUnusable, message!("the cluster's policy {name} cannot be used: {}", cause.into())).hint(
+        message!(
+            "ask its owner to store it again with {}, or to run {}",
+            runner!(PolicyApply, "FILE"),
+            runner!(PolicyDelete, quote_for_shell(&name))
+        ),
+    )
 }
 
 fn decode_policy(key: &[u8], value: &[u8]) -> StoredEntry {
     let name = read_name(key);
     if let Some(excess) = find_excess(value) {
-        return Err(refuse_stored(&name, &format!("it has {excess}")));
+        return Err(refuse_stored(&name, format!("it has {excess}")));
     }
     match stored_key::decode_up_to::<StoredPolicy>(SIGNED_VERSION, key, value) {
         Ok(policy) if policy.id.name == name => Ok(policy),

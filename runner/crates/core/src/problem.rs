@@ -1,25 +1,27 @@
 //! A problem in words, with hints.
 
+use crate::message;
+use crate::message::Message;
+
 /// What is wrong, in one sentence, and what to do about it. Code that must tell problems apart uses an enum, which is
 /// converted to this type in the end.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{message}")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// One sentence without a full stop.
-    pub message: String,
+    pub message: Message,
     /// What to do about the problem, one line each.
-    pub hints: Vec<String>,
+    pub hints: Vec<Message>,
 }
 
 impl Problem {
     /// Creates a problem without hints.
-    pub fn new(message: impl Into<String>) -> Self {
+    pub fn new(message: impl Into<Message>) -> Self {
         Self { message: message.into(), hints: Vec::new() }
     }
 
     /// Adds a hint.
     #[must_use]
-    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: impl Into<Message>) -> Self {
         self.hints.push(hint.into());
         self
     }
@@ -27,7 +29,7 @@ impl Problem {
     /// Joins two problems, so that an operator can solve both before the next try.
     #[must_use]
     pub fn and(mut self, other: Self) -> Self {
-        self.message = format!("{}; also, {}", self.message, other.message);
+        self.message = message!("{}; also, {}", self.message, other.message);
         self.hints.extend(other.hints);
         self
     }
@@ -41,6 +43,12 @@ impl From<String> for Problem {
 
 impl From<&str> for Problem {
     fn from(message: &str) -> Self {
+        Self::new(message)
+    }
+}
+
+impl From<Message> for Problem {
+    fn from(message: Message) -> Self {
         Self::new(message)
     }
 }

@@ -13,6 +13,7 @@ use crate::call_facts::CallFacts;
 use crate::change::{Change, ChangeKind, InitiatorKind, Labels, Participant};
 use crate::cluster::{Member, MemberId, MemberStatus, MemberView, View};
 use crate::decision::{Round, Ruling, conclude_checks, conclude_round};
+use crate::message::Message;
 use crate::pipeline::describe::read_labels;
 use crate::pipeline::{Newcomer, PolicyEngine, Sample, Selector};
 use crate::terms::Mode;
@@ -40,7 +41,7 @@ pub async fn rehearse(
     view: &View,
     except: &[Selector],
     now: Timestamp,
-) -> (Vec<Repair>, Option<String>) {
+) -> (Vec<Repair>, Option<Message>) {
     let Some((leader, Ok(status))) = view.leader_view().map(|seen| (seen, &seen.status)) else { return (Vec::new(), None) };
     // The cluster would have no quorum, and a recovery asks no policy.
     if view.voters().count() <= view.quorum() {
@@ -118,7 +119,7 @@ impl Scene<'_> {
         let answers = self.policy.check(Mode::Enforce, &facts, &Arc::new(view.clone()), &newcomer).await;
         let judge = |answer| Ruling::of_check(answer, Mode::Enforce, &view.list(), self.now);
         if let Some(failure) = conclude_checks(&answers.into_iter().map(judge).collect::<Vec<_>>(), None) {
-            return Some(failure.problem.message);
+            return Some(failure.message.quote());
         }
 
         view.members.retain(|seen| seen.member.id != id);
@@ -138,7 +139,7 @@ impl Scene<'_> {
         match conclude_round(&answers.into_iter().map(|it| Ruling::of_promotion(it, Mode::Enforce)).collect::<Vec<_>>()) {
             Round::Approved => None,
             Round::Waiting { reasons, .. } => Some(format!("it would wait for {}", reasons.join("; "))),
-            Round::Refused(failure) => Some(failure.problem.message),
+            Round::Refused(failure) => Some(failure.message.quote()),
         }
     }
 

@@ -8,13 +8,12 @@ use std::path::PathBuf;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::clock;
+use crate::code::Code;
 use crate::pipeline::Failure;
-use crate::refusal::Code;
-use crate::runner;
 use crate::stored_key::LaterKey;
 use crate::summary::Author;
 use crate::text::one_line;
+use crate::{clock, message, runner};
 
 /// How much of a digest a message shows: `sha256:` and twelve digits.
 const SHORT_DIGEST_CHARS: usize = 19;
@@ -113,8 +112,8 @@ impl Requirement {
         let own: Vec<_> = applied.iter().map(|policy| format!("{} from {}", policy.id, policy.file.display())).collect();
         let own = if own.is_empty() { "no policy".to_owned() } else { own.join(" and ") };
         Some(Failure::refusal(Code::PolicyRequired, format!("the cluster requires {self}, and this node has {own}")).hint(
-            format!("copy the required policy and its plugins from a node that has them, and make it this node's policy or pass it as \
-             --policy; {} prints a file's digest", runner!("policy check FILE")),
+            message!("copy the required policy and its plugins from a node that has them, and make it this node's policy or pass it as \
+             --policy; {} prints a file's digest", runner!(PolicyCheck, "FILE")),
         ))
     }
 }
@@ -139,6 +138,7 @@ impl fmt::Display for Requirement {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::message::testing::Plain as _;
 
     fn apply(digest: &str) -> AppliedPolicy {
         AppliedPolicy::new(PolicyId::new("prod".to_owned(), digest.to_owned()), "policy.yaml".into())
@@ -152,7 +152,7 @@ mod tests {
         assert_eq!(requirement.find_objection(&[apply("other"), apply("new")]), None);
         assert_eq!(requirement.find_objection(&[altered.clone(), apply("new")]), None);
         let refusals = [&[altered][..], &[apply("other")], &[]].map(|applied| requirement.find_objection(applied).unwrap());
-        insta::assert_snapshot!(refusals.map(|refusal| refusal.to_string()).join("\n\n"), @r"
+        insta::assert_snapshot!(refusals.map(|refusal| refusal.plain()).join("\n\n"), @r"
         the cluster requires the policy prod (old) or prod (new), and --max-lag alters it [policy-required]
         hint: omit --max-lag
 

@@ -5,7 +5,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use crate::event::{EndDetails, Event, EventKind};
-use crate::pipeline::Finding;
+use crate::finding::describe_warning;
+use crate::message::{Message, Renderer};
 use crate::terms::{Outcome, RunKind, Step};
 use crate::{Problem, clock};
 
@@ -15,7 +16,7 @@ pub struct RunLog {
     /// The run's id.
     pub run: String,
     /// The oldest first.
-    pub events: Vec<Event>,
+    events: Vec<Event<Message>>,
     operation: RunKind,
     open_step: Option<OpenStep>,
 }
@@ -24,7 +25,7 @@ pub struct RunLog {
 struct OpenStep {
     step: Step,
     started: Timestamp,
-    summary: String,
+    summary: Message,
 }
 
 impl RunLog {
@@ -35,15 +36,15 @@ impl RunLog {
     }
 
     /// Finishes the present step, and starts the next.
-    pub fn start_step(&mut self, step: Step, summary: &str) {
+    pub fn start_step(&mut self, step: Step, summary: impl Into<Message>) {
         self.finish_step();
         self.emit(EventKind::StepStarted { step });
-        self.open_step = Some(OpenStep { step, started: clock::now(), summary: summary.to_owned() });
+        self.open_step = Some(OpenStep { step, started: clock::now(), summary: summary.into() });
     }
 
     /// Adds a warning, whose code is the operation.
-    pub fn warn(&mut self, message: &str) {
-        self.emit(Finding::warning(self.operation.name(), message).to_event());
+    pub fn warn(&mut self, message: impl Into<Message>) {
+        self.emit(describe_warning(self.operation.name(), message.into()));
     }
 
     /// Ends the last step and the run.
@@ -58,9 +59,15 @@ impl RunLog {
         self.emit(EventKind::RunFinished { outcome, exit_status, message, hints, duration, details });
     }
 
+    /// Returns all events, the oldest first.
+    pub fn render(&self, renderer: &dyn Renderer) -> Vec<Event> {
+        self.events.iter().cloned().map(|event| event.render(renderer)).collect()
+    }
+
     /// Returns the start and the end of the run, which is all that notifiers learn of it.
-    pub fn list_ends(&self) -> Vec<Event> {
-        self.events.first().into_iter().chain(self.events.last()).cloned().collect()
+    pub fn render_ends(&self, renderer: &dyn Renderer) -> Vec<Event> {
+        let ends = self.events.first().into_iter().chain(self.events.last());
+        ends.cloned().map(|event| event.render(renderer)).collect()
     }
 
     fn finish_step(&mut self) {
@@ -69,7 +76,7 @@ impl RunLog {
         }
     }
 
-    fn emit(&mut self, kind: EventKind) {
+    fn emit(&mut self, kind: EventKind<Message>) {
         self.events.push(Event::now(kind));
     }
 }

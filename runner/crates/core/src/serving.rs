@@ -50,7 +50,9 @@ pub async fn wait_until_serving(
         }
         if began.elapsed() >= limit {
             let text = format!("the member does not serve after {}: {error}", humantime::format_duration(limit));
-            return Err(Problem { message: text, hints: launcher.where_to_look().await }.into_failure(Outcome::TimedOut));
+            return Err(
+                Problem { message: text.into(), hints: launcher.where_to_look().await }.into_failure(Outcome::TimedOut)
+            );
         }
         interrupt.undo.run_until_cancelled(sleep(choose_retry_delay(began))).await.ok_or_else(Failure::interrupted)?;
     }

@@ -6,10 +6,10 @@
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::code::Code;
 use crate::pipeline::Failure;
-use crate::refusal::Code;
-use crate::runner;
 use crate::text::one_line;
+use crate::{message, runner};
 
 /// All of runner's keys begin with this.
 pub const OWN_PREFIX: &str = "/runner.dev/";
@@ -56,9 +56,9 @@ impl LaterKey {
     pub fn refuse(&self) -> Failure {
         Failure::refusal(Code::UpgradeNeeded, self.to_string())
             .hint("install the runner that the other nodes have; do not change or delete the key")
-            .hint(format!(
+            .hint(message!(
                 "if you cannot upgrade now, {} names the overrides",
-                runner!("explain upgrade-needed").elsewhere()
+                runner!(Explain, Code::UpgradeNeeded).elsewhere()
             ))
     }
 }
@@ -103,6 +103,7 @@ fn describe_versions(newest: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::message::testing::Plain as _;
 
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
     struct Value {
@@ -133,7 +134,7 @@ mod tests {
         for count in ["7", "[]", "1e999", r#""\ud800""#, &nested] {
             let text = &format!(r#"{{"count":{count},"version":2}}"#);
             let Err(KeyError::Later(later)) = read(text) else { panic!("{text}") };
-            insta::allow_duplicates! { insta::assert_snapshot!(later.refuse(), @r"
+            insta::allow_duplicates! { insta::assert_snapshot!(later.refuse().plain(), @r"
             the key /key has version 2, and this runner reads only version 1: upgrade runner [upgrade-needed]
             hint: install the runner that the other nodes have; do not change or delete the key
             hint: if you cannot upgrade now, `runner explain upgrade-needed` names the overrides

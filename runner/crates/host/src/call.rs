@@ -6,13 +6,13 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use futures::future::{BoxFuture, FutureExt};
 use jiff::Timestamp;
+use runner_core::message::Message;
 use tokio::time::{Instant, timeout};
 use wasmtime::component::{Instance, InstancePre};
 use wasmtime::{Store, UpdateDeadline};
 
 use super::cpu::{CpuMeter, Metered};
 use super::engine::Engine;
-use super::fault;
 use super::limits::{Hit, Limits};
 use super::log::GuestLog;
 use super::record::{CallRecord, Exchange, Identity, Question, Recordable, Recorder};
@@ -20,8 +20,8 @@ use super::redact::{Redact, Redactor};
 use super::requests::Permission;
 use super::state::{Ctx, Given, Subject};
 use super::text::MAX_TEXT;
-use super::wasi;
 use super::zones::Zones;
+use super::{fault, wasi};
 use runner_config::capabilities::CapabilityProvider;
 use runner_core::clock;
 use runner_core::event::{EventSink, Usage};
@@ -37,7 +37,7 @@ pub(super) struct Callee {
     pub(super) settings: Arc<str>,
     pub(super) permission: Permission,
     pub(super) provider: Arc<dyn CapabilityProvider>,
-    pub(super) sink: Arc<dyn EventSink>,
+    pub(super) sink: Arc<dyn EventSink<Message>>,
     /// The secrets that the plugin may learn.
     pub(super) redactor: Redactor,
     /// The random bytes that WASI gives the plugin, or `None` if it does not import WASI. See [`wasi::random`].

@@ -71,6 +71,8 @@ fn names(bytes: &[u8]) -> Result<ComponentNames, LoadError> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -90,7 +92,7 @@ mod tests {
         assert_eq!(names.exports, ["runner:plugin/notifier@0.1.0"]);
         assert_eq!(names.contract.as_deref(), Some("0.1.1"));
         let cut = ComponentNames::of("p", &bytes[..bytes.len() - 3]).unwrap_err();
-        assert!(cut.message.contains("truncated"), "{}", cut.message);
-        assert!(ComponentNames::of("p", b"no").unwrap_err().message.contains("is not WebAssembly"));
+        assert!(cut.message.plain().contains("truncated"), "{}", cut.message.plain());
+        assert!(ComponentNames::of("p", b"no").unwrap_err().message.plain().contains("is not WebAssembly"));
     }
 }

@@ -4,7 +4,9 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use runner_core::message::{Message, Renderer};
 use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::engine::Engine;
 use super::interface_name::{Granted, InterfaceName};
@@ -50,17 +52,17 @@ pub struct Description {
     /// these.
     pub missing: Vec<String>,
     /// Why this runner would not use it; empty if it would. The settings are not considered.
+    #[serde(skip)]
     pub refusals: Vec<Refusal>,
 }
 
 /// A reason not to use a component.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
     /// The reason, as the end of a sentence that begins with the plugin's name.
     pub reason: String,
     /// What to do about it, one line each.
-    pub hints: Vec<String>,
+    pub hints: Vec<Message>,
 }
 
 impl Description {
@@ -115,7 +117,7 @@ fn try_start(
     compiled: &Compiled,
     config: PluginConfig,
 ) -> Result<Result<Vec<String>, LoadError>, String> {
-    let sink: Arc<dyn EventSink> = Arc::new(NullSink);
+    let sink: Arc<dyn EventSink<Message>> = Arc::new(NullSink);
     let provider: Arc<dyn CapabilityProvider> = Arc::new(NoCapabilities);
     let start = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().map_err(|e| e.to_string())?;
@@ -164,8 +166,21 @@ fn meaning(import: &str) -> &'static str {
     }
 }
 
-impl fmt::Display for Description {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Description {
+    /// Returns the description as a JSON object.
+    pub fn render_json(&self, renderer: &dyn Renderer) -> Value {
+        let render = |refusal: &Refusal| json!({ "reason": refusal.reason, "hints": renderer.render_all(&refusal.hints) });
+        let mut document = json!(self);
+        document["refusals"] = self.refusals.iter().map(render).collect();
+        document
+    }
+
+    /// Returns the description for a terminal.
+    pub fn render_text(&self, renderer: &dyn Renderer) -> String {
+        fmt::from_fn(|f| self.write(f, renderer)).to_string()
+    }
+
+    fn write(&self, f: &mut fmt::Formatter<'_>, renderer: &dyn Renderer) -> fmt::Result {
         writeln!(f, "{}", self.path.display())?;
         writeln!(f, "  digest    {}", self.digest)?;
         writeln!(f, "  size      {}", text::bytes(self.size))?;
@@ -208,7 +223,7 @@ impl fmt::Display for Description {
         }
         for refused in &self.refusals {
             writeln!(f, "\nThis runner refuses it: the plugin {}.", refused.reason)?;
-            refused.hints.iter().try_for_each(|hint| writeln!(f, "hint: {hint}"))?;
+            renderer.render_all(&refused.hints).iter().try_for_each(|hint| writeln!(f, "hint: {hint}"))?;
         }
         Ok(())
     }
@@ -227,6 +242,8 @@ fn block(f: &mut fmt::Formatter<'_>, title: &str, lines: impl Iterator<Item = St
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::WithoutFlags;
+
     use super::*;
 
     #[test]
@@ -249,7 +266,7 @@ mod tests {
                 hints: vec!["drop it".into()],
             }],
         };
-        insta::assert_snapshot!(description.to_string(), @r"
+        insta::assert_snapshot!(description.render_text(&WithoutFlags), @r"
         plugins/window.wasm
           digest    sha256:00
           size      41 KiB

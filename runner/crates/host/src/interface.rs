@@ -152,7 +152,7 @@ mod tests {
         assert_eq!(refusals(&seen), [LoadError::OtherContract("0.2.0".into())]);
         assert_eq!(
             refusals(&seen)[0].clone().of("p").message,
-            "plugin `p` was built for runner:plugin 0.2.0, but this runner supports 0.1"
+            "plugin `p` was built for runner:plugin 0.2.0, but this runner supports 0.1".into()
         );
     }
 

@@ -7,9 +7,11 @@ use futures::FutureExt;
 use runner_config::capabilities::HostResponse;
 use runner_core::change::{Change, ChangeKind};
 use runner_core::cluster::{MemberId, View};
+use runner_core::code::Code;
 use runner_core::event::Event;
 use runner_core::metrics::{Measurement, MetricQueries};
-use runner_core::pipeline::{FaultKind, Finding, Newcomer, Sample, Verdict};
+use runner_core::pipeline::{FaultKind, Finding, Newcomer, PluginFinding, Sample, Verdict};
+use runner_core::terms::Severity;
 
 use super::bindings::exports::runner::plugin::{health_check, promotion};
 use super::call::Called;
@@ -68,7 +70,7 @@ impl Plugin {
         subject: Subject,
         mut view: Arc<View>,
         newcomer: Arc<Newcomer>,
-    ) -> Called<Vec<Finding>> {
+    ) -> Called<Vec<PluginFinding>> {
         let removal = subject.change.clone().filter(|change| change.operation == ChangeKind::Remove);
         let leaving = removal.as_ref().and_then(|change| change.leaving.as_ref()?.id);
         if let (InRemoval::WithoutLeavingMember, Some(id)) = (self.terms.in_removal, leaving) {
@@ -87,7 +89,8 @@ impl Plugin {
             if self.call_check(role, subject, view, Arc::new(newcomer)).await.result.is_ok() {
                 let message = format!("it needs a newcomer, so it does not judge this removal: {}", fault.message);
                 let remedy = "give it `operations: [join, replace, promote]`, or make it work without a newcomer";
-                called.result = Ok(vec![Finding::warning("not-judged", message).with_remedy(remedy)]);
+                let (code, remedy) = (Code::NotJudged.name().to_owned(), Some(remedy.to_owned()));
+                called.result = Ok(vec![PluginFinding { severity: Severity::Warning, code, message, remedy, member: None }]);
             }
         }
         called
@@ -113,7 +116,7 @@ impl Plugin {
         match gap {
             Some(gap) if is_urgent => {
                 let message = format!("{} approves although {gap}; a repair does not wait for that", self.callee.name);
-                self.callee.sink.emit(Event::now(Finding::warning("metric-incomplete", message).to_event()));
+                self.callee.sink.emit(Event::now(Finding::warning(Code::MetricIncomplete, message).to_event()));
             }
             Some(reason) => called.result = Ok(Verdict::Wait { reason, retry_after: Some(METRIC_INTERVAL) }),
             None => {}
@@ -127,7 +130,7 @@ impl Plugin {
         subject: Subject,
         view: Arc<View>,
         newcomer: Arc<Newcomer>,
-    ) -> Called<Vec<Finding>> {
+    ) -> Called<Vec<PluginFinding>> {
         let question = Question::HealthCheck { view: view.clone(), newcomer: newcomer.clone() };
         self.callee.put(question, subject, |guest| health_check_role::check(guest, role, view, newcomer).boxed()).await
     }

@@ -4,6 +4,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use runner_core::code::Code;
+use runner_core::message::Message;
 use serde_json::Value;
 use wasmtime::component::Component;
 
@@ -28,21 +30,16 @@ use super::roles::{Exports, configuration_role};
 use super::source::{self, Bytes, Embedded, PluginSource};
 use super::state::Subject;
 use super::text::MAX_TEXT;
-use super::wasi;
 use super::zones::{self, Zones};
 use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
 use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::pipeline::{FailurePolicy, FaultKind, Mode, Waiver};
 use runner_core::text::one_line;
 
 use super::setting_problem::SettingProblem;
-use super::{metric_uses, mistakes};
-use runner_core::pipeline::Finding;
-
-/// The code of the warning that a built-in plugin is pinned to an earlier release.
-pub const EARLIER_PIN_CODE: &str = "builtin-upgraded";
+use super::{metric_uses, mistakes, wasi};
+use runner_core::pipeline::{FailurePolicy, FaultKind, Finding, Mode, Waiver};
 
 /// The configuration of one plugin.
 #[derive(Clone, Debug)]
@@ -185,7 +182,7 @@ pub(super) async fn link_and_instantiate(
     config: &PluginConfig,
     granted: Granted<'_>,
     provider: &Arc<dyn CapabilityProvider>,
-    sink: &Arc<dyn EventSink>,
+    sink: &Arc<dyn EventSink<Message>>,
 ) -> Result<(Plugin, Vec<String>), LoadError> {
     let optional = compiled.interface.list_optional(&config.settings);
     let granted = granted.with_optional(&optional);
@@ -242,7 +239,7 @@ pub(super) async fn link_and_instantiate(
 pub(super) async fn load(
     components: Arc<Components>,
     config: PluginConfig,
-    Loading { provider, sink, recorder, without_policy, now, .. }: Loading,
+    Loading { provider, sink, recorder, without_policy, grant_hint, now, .. }: Loading,
 ) -> Result<Option<Plugin>, Problem> {
     // An upgrade of runner replaces its built-in plugins, and must not stop the policies that have pinned them.
     let earlier_pin = config.find_earlier_pin();
@@ -255,9 +252,10 @@ pub(super) async fn load(
         }
     });
     let Components { engine, cache, .. } = &*components;
-    let refuse = |error: LoadError| match without_policy.contains(&config.name) {
-        true => error.of_flag(&config.name, &config.path),
-        false => error.of(&config.name),
+    let refuse = |error: LoadError| match &grant_hint {
+        Some(hint) if error.lacks_grant() => Problem { hints: vec![hint.clone()], ..error.of(&config.name) },
+        _ if without_policy.contains(&config.name) => error.of_flag(&config.name, &config.path),
+        _ => error.of(&config.name),
     };
     let compiled = compiling.await.map_err(|e| refuse(LoadError::Internal(e.to_string())))?.map_err(refuse)?;
     let prepare = async || {
@@ -342,11 +340,11 @@ async fn check_types(plugin: &Plugin) -> Result<(), LoadError> {
     })
 }
 
-fn describe_earlier_pin(plugin: &str, pinned: &str) -> EventKind {
+fn describe_earlier_pin(plugin: &str, pinned: &str) -> EventKind<Message> {
     let message =
         format!("{plugin} is pinned to {pinned}, which an earlier runner had built in; this runner uses its own version");
     let remedy = "remove the `digest` of the built-in plugin when you next change the policy or the profile";
-    Finding::warning(EARLIER_PIN_CODE, message).with_remedy(remedy).to_event()
+    Finding::warning(Code::BuiltinUpgraded, message).with_remedy(remedy).to_event()
 }
 
 /// Returns the problems with which the plugin is loaded all the same: an upgrade that finds more must not block a repair.

@@ -8,9 +8,9 @@ use super::limits::MAX_SIZE;
 use super::setting_problem::SettingProblem;
 use super::text;
 use runner_config::grants::Capability;
-use runner_core::Problem;
+use runner_core::message::Message;
 use runner_core::pipeline::PluginFault;
-use runner_core::runner;
+use runner_core::{Problem, message, runner};
 
 /// The contract version that this runner speaks, as messages show it.
 pub(super) const CONTRACT: &str = "runner:plugin 0.1";
@@ -70,8 +70,8 @@ pub(super) enum LoadError {
 
 impl LoadError {
     /// Returns what to do about it, one line each.
-    pub(super) fn hints(&self) -> Vec<String> {
-        let one = |hint: &str| vec![hint.to_owned()];
+    pub(super) fn hints(&self) -> Vec<Message> {
+        let one = |hint: &str| vec![Message::from(hint)];
         match self {
             Self::Unreadable(_) | Self::NotAFile => one("give the path of a component: a .wasm file that runner can read"),
             Self::NotBuiltIn => {
@@ -81,19 +81,18 @@ impl LoadError {
             Self::Empty | Self::Truncated => one("build or copy it again, and compare the sizes"),
             Self::TooLarge(_) => one("strip it: a large component is mostly debug information"),
             Self::NotPinned { .. } => vec![
-                format!(
+                message!(
                     "`digest` takes the component's digest, which {} prints, and not that of a registry's manifest",
-                    runner!("plugin inspect")
+                    runner!(PluginInspect)
                 ),
-                "if the component has changed, find out who changed it; if that was intended, pin its new digest".to_owned(),
+                "if the component has changed, find out who changed it; if that was intended, pin its new digest".into(),
             ],
             Self::NotWasm => one("give a WebAssembly component; a directory is searched for *.wasm only"),
             Self::TextForm => one("convert it to the binary format: `wasm-tools parse plugin.wat -o plugin.wasm`"),
             Self::CoreModule => vec![
-                "in Rust, set `linker = \"wasm-component-ld\"` for the target wasm32-unknown-unknown and build again"
-                    .to_owned(),
+                "in Rust, set `linker = \"wasm-component-ld\"` for the target wasm32-unknown-unknown and build again".into(),
                 "turn a module with embedded WIT into a component: `wasm-tools component new module.wasm -o plugin.wasm`"
-                    .to_owned(),
+                    .into(),
             ],
             Self::Precompiled => {
                 one("give the component that it was compiled from; runner compiles it and caches the result")
@@ -102,8 +101,8 @@ impl LoadError {
                 one("`wasm-tools validate plugin.wasm` shows where; build components with tools for WASI 0.2, without async")
             }
             Self::NoRole(_) => vec![
-                "export at least one of runner:plugin/health-check, /promotion, /notifier (with @0.1.x)".to_owned(),
-                "build it for one of the worlds health-check-plugin, promotion-plugin, notifier-plugin".to_owned(),
+                "export at least one of runner:plugin/health-check, /promotion, /notifier (with @0.1.x)".into(),
+                "build it for one of the worlds health-check-plugin, promotion-plugin, notifier-plugin".into(),
             ],
             Self::OtherContract(_) => {
                 one("build it against this runner's contract, or use a runner that supports the plugin's contract")
@@ -112,18 +111,18 @@ impl LoadError {
                 let capabilities: Vec<_> =
                     names.iter().filter_map(|name| InterfaceName::parse(name)?.capability()).collect();
                 let mut hints: Vec<_> = Vec::new();
-                for hint in capabilities.iter().map(|c| to_grant(*c)) {
+                for hint in capabilities.iter().map(|c| Message::from(to_grant(*c))) {
                     if !hints.contains(&hint) {
                         hints.push(hint);
                     }
                 }
                 if capabilities.len() < names.len() {
                     let text = "apart from capabilities, a plugin may import only facts, logging, clock and settings of";
-                    hints.push(format!(
+                    hints.push(message!(
                         "{text} {CONTRACT}, and an empty WASI 0.2 (cli, clocks, filesystem, io, random, sockets)"
                     ));
                 }
-                hints.push(format!("see what it asks for with {}", runner!("plugin inspect")));
+                hints.push(message!("see what it asks for with {}", runner!(PluginInspect)));
                 hints
             }
             Self::GrantNotThere(_) => {
@@ -131,11 +130,11 @@ impl LoadError {
             }
             Self::WrongShape(_) => one("build it against an unchanged wit/plugin.wit"),
             Self::DoesNotStart(fault) | Self::SettingsNotChecked(fault) => {
-                fault.log.iter().map(|line| format!("it logged: {line}")).collect()
+                fault.log.iter().map(|line| message!("it logged: {line}")).collect()
             }
             Self::BadSettings(_) => one("correct the plugin's settings"),
             Self::SettingsNotAnObject => one("write them as `{ \"name\": value, … }`"),
-            Self::LacksRole(_) => one(&format!("see its roles with {}", runner!("plugin inspect"))),
+            Self::LacksRole(_) => vec![message!("see its roles with {}", runner!(PluginInspect))],
             Self::SameName => one("give each plugin a name of its own"),
             Self::Internal(_) => Vec::new(),
         }
@@ -143,10 +142,16 @@ impl LoadError {
 
     /// Returns the error that the operator sees: which plugin, what is wrong, and what to do.
     pub(super) fn of(self, plugin: &str) -> Problem {
-        Problem { message: format!("plugin `{plugin}` {self}"), hints: self.hints() }
+        Problem { message: message!("plugin `{plugin}` {self}"), hints: self.hints() }
     }
 
-    /// Does the same for a plugin of the command line. Only a policy can give grants, so the hint is a policy.
+    /// Whether a grant of a capability would remove the error, or a part of it.
+    pub(super) fn lacks_grant(&self) -> bool {
+        let Self::NotGranted(imports) = self else { return false };
+        imports.iter().any(|import| InterfaceName::parse(import).and_then(|name| name.capability()).is_some())
+    }
+
+    /// Does the same as [`Self::of`] for a plugin of the command line. Only a policy can give grants, so the hint is a policy.
     pub(super) fn of_flag(self, plugin: &str, path: &Path) -> Problem {
         let mut grants = Vec::new();
         if let Self::NotGranted(imports) = &self {
@@ -160,14 +165,13 @@ impl LoadError {
         if !grants.is_empty() {
             let source = serde_json::Value::from(path.to_string_lossy());
             problem.hints = vec![
-                format!(
+                message!(
                     "only a policy can give grants. Save this line as policy.yaml, put in your own values, and pass that file to \
                      --plugins in the place of the plugin: `{{apiVersion: runner.dev/v1alpha1, kind: JoinPolicy, \
                      metadata: {{name: local}}, spec: {{plugins: [{{source: {source}, grants: {{{}}}}}]}}}}`",
                     grants.join(", ")
                 ),
-                "that file takes the place of this node's policy; if the node has one, add the entry to it instead"
-                    .to_owned(),
+                "that file takes the place of this node's policy; if the node has one, add the entry to it instead".into(),
             ];
         }
         problem
@@ -179,7 +183,7 @@ pub(super) fn join(errors: Vec<Problem>) -> Option<Problem> {
     let mut errors = errors.into_iter();
     let mut all = errors.next()?;
     for error in errors {
-        all.message = format!("{}; {}", all.message, error.message);
+        all.message = message!("{}; {}", all.message, error.message);
         for hint in error.hints {
             if !all.hints.contains(&hint) {
                 all.hints.push(hint);
@@ -189,14 +193,11 @@ pub(super) fn join(errors: Vec<Problem>) -> Option<Problem> {
     Some(all)
 }
 
-/// How the hint begins that says how to grant a capability.
-pub const GRANT_HINT_START: &str = "it wants to";
-
 /// Returns the hint that says how to grant a capability.
 fn to_grant(capability: Capability) -> String {
     let (name, example) = (capability.name(), capability.example());
     format!(
-        "{GRANT_HINT_START} {}; to allow that, add to its grants in the policy file, for example: {name}: {example}",
+        "it wants to {}; to allow that, add to its grants in the policy file, for example: {name}: {example}",
         capability.wish()
     )
 }
@@ -217,6 +218,8 @@ fn problems(problems: &[SettingProblem]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -224,6 +227,9 @@ mod tests {
         let problem = |path: &str, message: &str| SettingProblem { path: path.into(), message: message.into() };
         let error = LoadError::BadSettings(vec![problem("window.min", "is not a version"), problem("", "is too long")]);
         let error = error.of("steady");
-        assert_eq!(error.message, "plugin `steady` refuses its settings: `window.min`: is not a version; is too long");
+        assert_eq!(
+            error.message.plain(),
+            "plugin `steady` refuses its settings: `window.min`: is not a version; is too long"
+        );
     }
 }

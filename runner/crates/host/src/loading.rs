@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use runner_config::capabilities::CapabilityProvider;
 use runner_core::Problem;
 use runner_core::event::{EventSink, Usage};
+use runner_core::message::Message;
 use runner_core::pipeline::{Answer, FailurePolicy, FaultKind, Mode, PluginFault};
 use tokio::sync::Semaphore;
 use tokio_util::task::AbortOnDropHandle;
@@ -33,13 +34,15 @@ pub struct Loading {
     /// Answers what the plugins ask of the world.
     pub provider: Arc<dyn CapabilityProvider>,
     /// Receives every event.
-    pub sink: Arc<dyn EventSink>,
+    pub sink: Arc<dyn EventSink<Message>>,
     /// Receives every call.
     pub recorder: Option<Arc<dyn Recorder>>,
     /// If not, a plugin without compiled code in the cache is left out once its digest and its grants are checked.
     pub may_compile: bool,
     /// The names of the plugins that were given on the command line, where they can get no grants.
     pub without_policy: Arc<[String]>,
+    /// The hint for a plugin that lacks a grant, if its policy can give none.
+    pub grant_hint: Option<Message>,
     /// The time that the plugins see, or `None` for the time of each call.
     pub now: Option<Timestamp>,
 }
@@ -64,8 +67,21 @@ pub(super) struct Failed {
 
 impl Loading {
     /// Compiles what the cache lacks, and records nothing.
-    pub fn new(cache_dir: Option<PathBuf>, provider: Arc<dyn CapabilityProvider>, sink: Arc<dyn EventSink>) -> Self {
-        Self { cache_dir, provider, sink, recorder: None, may_compile: true, without_policy: Arc::default(), now: None }
+    pub fn new(
+        cache_dir: Option<PathBuf>,
+        provider: Arc<dyn CapabilityProvider>,
+        sink: Arc<dyn EventSink<Message>>,
+    ) -> Self {
+        Self {
+            cache_dir,
+            provider,
+            sink,
+            recorder: None,
+            may_compile: true,
+            without_policy: Arc::default(),
+            grant_hint: None,
+            now: None,
+        }
     }
 
     /// Starts to load at once. Dropping the future ends that.
@@ -135,7 +151,7 @@ impl Failed {
             plugin: self.name.clone(),
             result: Err(PluginFault {
                 kind: FaultKind::Instantiate,
-                message: self.problem.message.clone(),
+                message: self.problem.message.quote(),
                 log: Vec::new(),
             }),
             failure_policy: self.failure_policy.unwrap_or_else(|| default_failure_policy(role)),

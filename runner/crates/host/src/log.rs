@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use runner_core::message::Message;
 
 use super::limits::Limits;
 use super::redact::Redactor;
@@ -23,7 +24,7 @@ pub(super) struct GuestLog(Arc<Mutex<Inner>>);
 
 struct Inner {
     plugin: String,
-    sink: Arc<dyn EventSink>,
+    sink: Arc<dyn EventSink<Message>>,
     redactor: Redactor,
     lines_left: usize,
     bytes_left: usize,
@@ -32,7 +33,7 @@ struct Inner {
 }
 
 impl GuestLog {
-    pub(super) fn new(plugin: &str, limits: &Limits, sink: Arc<dyn EventSink>, redactor: Redactor) -> Self {
+    pub(super) fn new(plugin: &str, limits: &Limits, sink: Arc<dyn EventSink<Message>>, redactor: Redactor) -> Self {
         Self(Arc::new(Mutex::new(Inner {
             plugin: plugin.to_owned(),
             sink,
@@ -97,13 +98,16 @@ impl Inner {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::WithoutFlags;
+
     use super::*;
 
     #[derive(Default)]
     struct Seen(Mutex<Vec<(String, String)>>);
 
-    impl EventSink for Seen {
-        fn emit(&self, event: Event) {
+    impl EventSink<Message> for Seen {
+        fn emit(&self, event: Event<Message>) {
+            let event = event.render(&WithoutFlags);
             if let EventKind::PluginLog { level, message, .. } = event.kind {
                 self.0.lock().push((level.name().to_owned(), message));
             }

@@ -2,6 +2,7 @@
 
 use runner_config::grants::Grants;
 use runner_core::Problem;
+use runner_core::code::Code;
 use runner_core::pipeline::Finding;
 
 use super::setting_problem::SettingProblem;
@@ -9,9 +10,6 @@ use super::setting_problem::SettingProblem;
 /// How the messages of those problems begin. The built-in plugins for rules write the same words.
 pub(crate) const MISTAKE_PREFIX: &str = "a mistake: ";
 pub(crate) const DOUBT_PREFIX: &str = "a doubt: ";
-
-/// The code of the warning about a doubt.
-pub const DOUBT_CODE: &str = "rule-doubtful";
 
 impl SettingProblem {
     /// Whether the rule may be right after all.
@@ -25,7 +23,10 @@ impl SettingProblem {
 
     pub(crate) fn describe_doubt(&self, plugin: &str) -> Finding {
         let message = self.message.trim_start_matches(DOUBT_PREFIX);
-        Finding::warning(DOUBT_CODE, format!("a rule of {plugin} may not do what is meant: {}: {message}", self.path))
+        Finding::warning(
+            Code::RuleDoubtful,
+            format!("a rule of {plugin} may not do what is meant: {}: {message}", self.path),
+        )
     }
 }
 

@@ -14,21 +14,20 @@ use tokio_util::task::AbortOnDropHandle;
 use super::call::{Called, Trace};
 use super::habits::Habits;
 use super::load::{Plugin, PluginConfig};
-use super::load_error;
 use super::loading::{Loaded, Loading};
-use super::mistakes;
 use super::record::{Question, ToldEvent};
 use super::role::Role;
 use super::roles::{Exports, notifier_role};
 use super::state::Subject;
 use super::told::{News, Told};
+use super::{load_error, mistakes};
 use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
 use runner_core::call_facts::CallFacts;
 use runner_core::change::{Change, ChangeContext, Notice, Occasion, Triggers};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, Usage};
-use runner_core::pipeline::{Answer, FaultKind, Finding, Mode, Newcomer, PluginFault, Readiness, Sample, Verdict};
+use runner_core::pipeline::{Answer, FaultKind, Mode, Newcomer, PluginFault, PluginFinding, Readiness, Sample, Verdict};
 use runner_core::summary::{PluginEntry, UnusablePlugin};
 
 /// The least time between two questions to a plugin that has approved and may ask a server.
@@ -129,7 +128,7 @@ impl Plugins {
         facts: &CallFacts,
         view: &Arc<View>,
         newcomer: &Newcomer,
-    ) -> Vec<Answer<Vec<Finding>>> {
+    ) -> Vec<Answer<Vec<PluginFinding>>> {
         let newcomer = Arc::new(newcomer.clone());
         let (change, context) = (facts.change_or_join(), Arc::new(facts.to_context()));
         let is_repeated = self.note_check(mode);

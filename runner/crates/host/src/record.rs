@@ -18,7 +18,7 @@ use runner_config::grants::Grants;
 use runner_core::change::{Change, ChangeContext};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::Usage;
-use runner_core::pipeline::{Finding, Newcomer, PluginFault, Sample, Verdict};
+use runner_core::pipeline::{Newcomer, PluginFault, PluginFinding, Sample, Verdict};
 
 /// A question to a plugin.
 #[derive(Clone, Debug)]
@@ -67,7 +67,7 @@ pub enum Answered {
     /// The problems that it found in its settings.
     Problems(Vec<SettingProblem>),
     /// The findings of its health check.
-    Findings(Vec<Finding>),
+    Findings(Vec<PluginFinding>),
     /// Its verdict on a promotion.
     Verdict(Verdict),
     /// The notifier has passed the events on.
@@ -149,7 +149,7 @@ impl Recordable for () {
     }
 }
 
-impl Recordable for Vec<Finding> {
+impl Recordable for Vec<PluginFinding> {
     fn answered(&self) -> Answered {
         Answered::Findings(self.clone())
     }

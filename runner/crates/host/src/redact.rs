@@ -12,7 +12,7 @@ use url::Url;
 use super::credentials::Found;
 use super::setting_problem::SettingProblem;
 use super::text::{MAX_NAME, MAX_PATH, MAX_TEXT};
-use runner_core::pipeline::{Finding, Verdict};
+use runner_core::pipeline::{PluginFinding, Verdict};
 use runner_core::text::one_line;
 
 /// The secrets of one call. Clones share them, because the guest's output takes several ways.
@@ -183,7 +183,7 @@ impl<T: Redact> Redact for Vec<T> {
     }
 }
 
-impl Redact for Finding {
+impl Redact for PluginFinding {
     fn redact(&mut self, out: &dyn Fn(&str, usize) -> String) {
         self.code = out(&self.code, MAX_NAME);
         self.message = out(&self.message, MAX_TEXT);

@@ -13,8 +13,8 @@ use wasmtime::Engine;
 use super::builtin::{self, Builtin};
 use super::limits::MAX_SIZE;
 use super::load_error::LoadError;
-use runner_core::Problem;
 use runner_core::text::one_line;
+use runner_core::{Problem, message};
 
 /// The first eight bytes of a component, and of a core module.
 const COMPONENT: &[u8; 8] = b"\0asm\x0d\0\x01\0";
@@ -87,7 +87,7 @@ pub fn find(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Problem> {
             continue;
         }
         let unreadable = |e: std::io::Error| Problem {
-            message: format!("the plugin directory {} cannot be read: {e}", path.display()),
+            message: message!("the plugin directory {} cannot be read: {e}", path.display()),
             hints: Vec::new(),
         };
         let mut inside = Vec::new();
@@ -183,6 +183,8 @@ pub(super) fn check(bytes: &[u8]) -> Result<(), LoadError> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -209,8 +211,8 @@ mod tests {
         assert_eq!(found, [file, folder.path().join("a.wasm")]);
 
         let empty = tempfile::tempdir().unwrap();
-        assert!(find(&[empty.path().to_owned()]).unwrap_err().message.contains("has no plugin in it"));
-        assert!(find(&[empty.path().join("gone.wasm")]).unwrap_err().message.contains("cannot be read"));
+        assert!(find(&[empty.path().to_owned()]).unwrap_err().message.plain().contains("has no plugin in it"));
+        assert!(find(&[empty.path().join("gone.wasm")]).unwrap_err().message.plain().contains("cannot be read"));
     }
 
     #[test]

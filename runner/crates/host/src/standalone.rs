@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use futures::FutureExt;
 use jiff::Timestamp;
+use runner_core::message::Message;
 
 use super::engine::Engine;
 use super::interface_name::Granted;
@@ -56,7 +57,7 @@ pub struct CallContext {
     /// Answers what the plugin asks of the world.
     pub provider: Arc<dyn CapabilityProvider>,
     /// Receives what the plugin logs.
-    pub sink: Arc<dyn EventSink>,
+    pub sink: Arc<dyn EventSink<Message>>,
 }
 
 impl StandalonePlugin {

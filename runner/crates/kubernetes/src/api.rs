@@ -260,6 +260,8 @@ fn judge(answer: Result<(u16, Bytes), TransportError>, what: &str) -> Result<Byt
 
 #[cfg(test)]
 mod tests {
+    use runner_core::code::Code;
+
     use super::*;
 
     fn judged(status: u16, body: &str) -> ApiError {
@@ -271,7 +273,7 @@ mod tests {
         let status = r#"{"kind":"Status","apiVersion":"v1","code":403,"message":"nodes \"cp-1\" is forbidden: User \"u\""}"#;
         let denied = judged(403, status);
         insta::assert_snapshot!(denied, @r#"the Kubernetes API denies runner access to the Node cp-1: nodes "cp-1" is forbidden: User "u""#);
-        assert_eq!((denied.code(), denied.passing()), ("kubernetes-denied", false));
+        assert_eq!((denied.code(), denied.passing()), (Code::KubernetesDenied, false));
         insta::assert_snapshot!(judged(503, "<html>"), @"the Kubernetes API cannot be reached: it answered with status 503");
         insta::assert_snapshot!(judged(404, "{}"), @"the Kubernetes API does not have the Node cp-1");
         insta::assert_snapshot!(judged(302, ""), @"the Kubernetes API sent an unexpected response to a request for the Node cp-1");
@@ -279,11 +281,11 @@ mod tests {
         assert_eq!(
             codes,
             [
-                "kubernetes-denied",
-                "kubernetes-conflict",
-                "kubernetes-rejected",
-                "kubernetes-unreachable",
-                "kubernetes-unreachable"
+                Code::KubernetesDenied,
+                Code::KubernetesConflict,
+                Code::KubernetesRejected,
+                Code::KubernetesUnreachable,
+                Code::KubernetesUnreachable
             ]
         );
     }

@@ -1,6 +1,8 @@
 //! Errors between runner and the Kubernetes API, told apart by what the operator can do about them.
 
-use runner_core::runner;
+use runner_core::code::Code;
+use runner_core::message::Message;
+use runner_core::{message, runner};
 use std::path::PathBuf;
 
 /// What the reason of [`ApiError::Unreachable`] begins with if the server sheds load.
@@ -69,7 +71,7 @@ pub enum ApiError {
 
 impl ApiError {
     /// What to do about the error, in one sentence.
-    pub fn hint(&self) -> String {
+    pub fn hint(&self) -> Message {
         let hint: &str = match self {
             Self::NoWay { .. } => "pass --kubeconfig, or --kubernetes off to run without the Kubernetes API",
             Self::Unusable { .. } => "check the kubeconfig with `kubectl --kubeconfig FILE version`, or give another one",
@@ -80,7 +82,7 @@ impl ApiError {
                 "check the address in the kubeconfig and that the API server is running; membership changes need only etcd"
             }
             Self::Denied { .. } => {
-                return format!("apply the permissions that {} prints, or pass another --kubeconfig", runner!("rbac"));
+                return message!("apply the permissions that {} prints, or pass another --kubeconfig", runner!(Rbac));
             }
             Self::Conflict { .. } => "find out which other client changes it; retrying is safe",
             Self::NotFound { .. } => "check that the kubeconfig leads to the cluster that this etcd belongs to",
@@ -89,20 +91,20 @@ impl ApiError {
                 "check that the address in the kubeconfig is that of an API server and not of another service"
             }
         };
-        hint.to_owned()
+        hint.into()
     }
 
     /// A stable identifier in kebab-case, for findings.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> Code {
         match self {
-            Self::NoWay { .. } => "kubernetes-unknown",
-            Self::Unusable { .. } => "kubernetes-unusable",
-            Self::Unreachable { .. } => "kubernetes-unreachable",
-            Self::Denied { .. } => "kubernetes-denied",
-            Self::Conflict { .. } => "kubernetes-conflict",
-            Self::NotFound { .. } => "kubernetes-not-found",
-            Self::Rejected { .. } => "kubernetes-rejected",
-            Self::Garbage { .. } => "kubernetes-garbage",
+            Self::NoWay { .. } => Code::KubernetesUnknown,
+            Self::Unusable { .. } => Code::KubernetesUnusable,
+            Self::Unreachable { .. } => Code::KubernetesUnreachable,
+            Self::Denied { .. } => Code::KubernetesDenied,
+            Self::Conflict { .. } => Code::KubernetesConflict,
+            Self::NotFound { .. } => Code::KubernetesNotFound,
+            Self::Rejected { .. } => Code::KubernetesRejected,
+            Self::Garbage { .. } => Code::KubernetesGarbage,
         }
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use runner_core::message::Message;
 use serde::{Deserialize, Serialize};
 
 use super::nodes::{Nodes, mark_with};
@@ -51,7 +52,7 @@ pub struct KubernetesSession {
 impl KubernetesSession {
     /// The Kubernetes side of this run. `resumed`: an earlier runner of it may have left a progress entry.
     /// `sink` receives the warnings.
-    pub fn new(settings: KubernetesSettings, run: &str, resumed: bool, sink: Arc<dyn EventSink>) -> Self {
+    pub fn new(settings: KubernetesSettings, run: &str, resumed: bool, sink: Arc<dyn EventSink<Message>>) -> Self {
         let api = Arc::new(Api::new(settings.kubeconfig.clone()));
         Self { settings, run: run.to_owned(), resumed, api, warnings: WarningLog::new(sink), reporter: Mutex::default() }
     }

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use runner_core::code::Code;
+use runner_core::message::Message;
 
 use super::ApiError;
 use runner_core::event::{Event, EventSink};
@@ -13,21 +15,21 @@ use runner_core::pipeline::Finding;
 /// Emits warnings to a run's event sink, each only once.
 #[derive(Clone)]
 pub struct WarningLog {
-    sink: Arc<dyn EventSink>,
+    sink: Arc<dyn EventSink<Message>>,
     told: Arc<Mutex<BTreeSet<String>>>,
 }
 
 impl WarningLog {
     /// Creates a log that emits its warnings to `sink`. This must not be the sink that writes to Kubernetes.
-    pub fn new(sink: Arc<dyn EventSink>) -> Self {
+    pub fn new(sink: Arc<dyn EventSink<Message>>) -> Self {
         Self { sink, told: Arc::default() }
     }
 
     /// Emits a warning, unless the same one was emitted before.
-    pub fn warn(&self, code: &str, message: String, remedy: Option<&str>) {
+    pub fn warn(&self, code: Code, message: String, remedy: Option<Message>) {
         let fresh = self.told.lock().insert(format!("{code}: {message}"));
         if fresh {
-            let finding = Finding { remedy: remedy.map(str::to_owned), ..Finding::warning(code, message) };
+            let finding = Finding { remedy, ..Finding::warning(code, message) };
             self.sink.emit(Event::now(finding.to_event()));
         }
     }
@@ -36,7 +38,7 @@ impl WarningLog {
     /// reached is said only once, whatever the request was.
     pub(crate) fn api_error(&self, meaning: &str, error: &ApiError) {
         if !(silent(error) && self.told(error)) {
-            self.warn(error.code(), format!("{meaning}: {error}"), Some(&error.hint()));
+            self.warn(error.code(), format!("{meaning}: {error}"), Some(error.hint()));
         }
     }
 

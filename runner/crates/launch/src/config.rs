@@ -358,6 +358,8 @@ mod seconds {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -443,9 +445,9 @@ mod tests {
         };
         assert_eq!(check(&[]), Ok(()));
         assert_eq!(check(&["--heartbeat-interval=250", "--election-timeout=5000"]), Ok(()));
-        assert!(check(&["--heartbeat-interval=250"]).unwrap_err().contains("less than five times"));
+        assert!(check(&["--heartbeat-interval=250"]).unwrap_err().plain().contains("less than five times"));
         assert!(check(&["--heartbeat-interval=0"]).is_err());
-        assert!(check(&["--election-timeout=50001"]).unwrap_err().ends_with("is more than 50000"));
+        assert!(check(&["--election-timeout=50001"]).unwrap_err().plain().ends_with("is more than 50000"));
     }
 
     #[test]

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use runner_core::message::Message;
 
 use super::data_dir::Directories;
 use super::flags::{self, Flag, FlagInput};
@@ -218,7 +219,7 @@ impl Launcher for ExternalLauncher {
         DEFAULT_ELECTION_TIMEOUT
     }
 
-    async fn where_to_look(&self) -> Vec<String> {
+    async fn where_to_look(&self) -> Vec<Message> {
         Vec::new()
     }
 }

@@ -348,6 +348,8 @@ fn set_already(said: &str) -> Problem {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     fn spec(existing: bool) -> MemberSpec {
@@ -498,16 +500,16 @@ mod tests {
     #[test]
     fn what_runner_decides_is_refused() {
         for extra in ["--name=x", "-name", "--data-dir", "--initial-cluster-state=new", "--log-outputs=stdout"] {
-            assert!(line(6, true, &[extra]).unwrap_err().message.ends_with("runner sets it itself"), "{extra}");
+            assert!(line(6, true, &[extra]).unwrap_err().message.plain().ends_with("runner sets it itself"), "{extra}");
         }
         let refused = line(6, true, &["--config-file=/etc/etcd.yaml"]).unwrap_err().message;
         assert_eq!(
             refused,
-            "the flag `--config-file=/etc/etcd.yaml` cannot be used with runner: etcd then ignores all other flags"
+            "the flag `--config-file=/etc/etcd.yaml` cannot be used with runner: etcd then ignores all other flags".into()
         );
         let env = |name: &str| environment(&BTreeMap::from([(name.to_owned(), "x".to_owned())]));
         assert!(env("ETCD_DATA_DIR").is_err() && env("ETCD_LOG_OUTPUTS").is_err() && env("ETCD_WAL_DIR").is_err());
-        assert!(env("ETCD_FEATURE_GATES").unwrap_err().message.ends_with("runner sets this itself"));
+        assert!(env("ETCD_FEATURE_GATES").unwrap_err().message.plain().ends_with("runner sets this itself"));
         // In a pod the kubelet keeps the log and runner does not set this flag, so the operator may.
         assert!(arguments(Vec::new(), &["--log-outputs=stdout".to_owned()]).is_ok());
         assert_eq!(env("ETCD_QUOTA_BACKEND_BYTES"), Ok(()));

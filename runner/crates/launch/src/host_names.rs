@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use ::url::{Host, Url};
+use runner_core::code::Code;
 use runner_core::text::get_authority;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -17,9 +18,9 @@ use runner_core::pipeline::{Finding, Severity};
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// The code of a name that leads neither to this node nor to a member.
-const FOREIGN: &str = "name-leads-elsewhere";
+const FOREIGN: Code = Code::NameLeadsElsewhere;
 /// The code of a name without an address.
-const UNKNOWN: &str = "name-not-resolved";
+const UNKNOWN: Code = Code::NameNotResolved;
 
 /// Checks the URLs of a member that will run on this node.
 pub(super) async fn check(peer_urls: &[String], client_urls: &[String], others: &[Member]) -> Vec<Finding> {
@@ -53,7 +54,7 @@ async fn check_urls(flag: &str, urls: &[String], others: &[Member]) -> Vec<Findi
 async fn check_url(flag: &str, url: &str, others: &[Member]) -> Option<Finding> {
     let parsed = Url::parse(url).ok()?;
     let Host::Domain(name) = parsed.host()? else { return None };
-    let finding = |severity, code: &str, what: String, condition: &str| {
+    let finding = |severity, code: Code, what: String, condition: &str| {
         Finding::new(severity, code, format!("the name {name} in {url} {what}"))
             .with_remedy(format!("{condition}make {name} lead to the new member in DNS or /etc/hosts, or correct {flag}"))
     };
@@ -67,7 +68,7 @@ async fn check_url(flag: &str, url: &str, others: &[Member]) -> Option<Finding> 
     let first = foreign.first()?.ip();
     if let Some((address, member)) = find_owner(url, &foreign, others).await {
         let what = format!("leads to {address}, which belongs to the member {member}");
-        return Some(finding(Severity::Error, "name-of-another-member", what, ""));
+        return Some(finding(Severity::Error, Code::NameOfAnotherMember, what, ""));
     }
     let what = format!("leads to {first}, which is not an address of this node");
     own.is_empty().then(|| finding(Severity::Warning, FOREIGN, what, "unless that address is forwarded to this node, "))

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use super::kubeadm::shell;
 use super::{MemberConfig, flags};
+use runner_core::code::Code;
 use runner_core::pipeline::Finding;
 
 /// The hint for one of etcd's own configuration files.
@@ -39,7 +40,7 @@ impl MemberConfig {
             None if flags::is_forbidden(&flag) || flag.starts_with("discovery") => format!("runner does not use --{flag}"),
             None => format!("to use it, give {}", shell(&[format!("--etcd-arg=--{flag}={value}")])),
         };
-        Some(Finding::warning("etcd-variable-ignored", format!("the variable {name} is ignored; {advice}")))
+        Some(Finding::warning(Code::EtcdVariableIgnored, format!("the variable {name} is ignored; {advice}")))
     }
 }
 

@@ -3,6 +3,7 @@
 //! Only the leader compacts, and each member enforces its own limits. So a cluster loses a setting with the last member that has it.
 
 use jiff::SignedDuration;
+use runner_core::code::Code;
 use runner_core::pipeline::Finding;
 
 use crate::{MemberConfig, flags, has_flag};
@@ -83,7 +84,7 @@ impl ClusterSettings {
         }
         let message = "a voter gets its settings from variables or from a file, which runner cannot read from here";
         let remedy = "if the voters set compaction, timings or limits there, pass those as --etcd-arg=--NAME=VALUE";
-        Some(Finding::warning("settings-unseen", message).with_remedy(remedy))
+        Some(Finding::warning(Code::SettingsUnseen, message).with_remedy(remedy))
     }
 
     /// Whether the voters agree on a setting that the member lacks.
@@ -108,13 +109,13 @@ impl ClusterSettings {
 
         let mut findings = Vec::from_iter(self.warn_of_disputed());
         if !added.is_empty() {
-            findings.push(Finding::info("settings-of-voters", format!("using the voters' settings: {}", added.join(" "))));
+            findings.push(Finding::info(Code::SettingsOfVoters, format!("using the voters' settings: {}", added.join(" "))));
         }
         if !unsupported.is_empty() {
             let etcd = minor.map_or("an etcd of unknown version may not".to_owned(), |it| format!("etcd 3.{it} does not"));
             let message = format!("the voters run with {}, which {etcd} support", unsupported.join(" "));
             let remedy = "if clients need that, give the new member the voters' version of etcd";
-            findings.push(Finding::warning("settings-unsupported", message).with_remedy(remedy));
+            findings.push(Finding::warning(Code::SettingsUnsupported, message).with_remedy(remedy));
         }
         member.extra_args.extend(added);
         findings
@@ -125,7 +126,7 @@ impl ClusterSettings {
         let mut findings = Vec::from_iter(self.warn_of_disputed());
         if self.has_agreed() {
             let message = format!("the voters run with {}, and runner does not start this member", describe(&self.agreed));
-            findings.push(Finding::warning("settings-of-voters", message).with_remedy("start its etcd with those flags"));
+            findings.push(Finding::warning(Code::SettingsOfVoters, message).with_remedy("start its etcd with those flags"));
         }
         findings
     }
@@ -137,7 +138,7 @@ impl ClusterSettings {
         let describe_group = |group: &Vec<Vec<Setting>>| Vec::from_iter(group.iter().map(|it| describe(it))).join(" or ");
         let groups: Vec<String> = self.disputed.iter().map(describe_group).collect();
         let message = format!("the voters disagree, so the new member gets etcd's default: {}", groups.join("; "));
-        Some(Finding::warning("settings-differ", message).with_remedy("pass the right value as --etcd-arg=--NAME=VALUE"))
+        Some(Finding::warning(Code::SettingsDiffer, message).with_remedy("pass the right value as --etcd-arg=--NAME=VALUE"))
     }
 }
 
@@ -206,7 +207,8 @@ mod tests {
         let voters: Vec<_> = voters.iter().map(|line| split(line)).collect();
         let mut member = MemberConfig { extra_args: split(own), ..MemberConfig::default() };
         let findings = ClusterSettings::compare(&voters, &member, &[further.to_owned()]).apply(&mut member, Some(minor));
-        let warnings = findings.into_iter().map(|finding| finding.code).filter(|code| code != "settings-of-voters");
+        let warnings =
+            findings.into_iter().map(|finding| finding.code).filter(|code| *code != Code::SettingsOfVoters).map(Code::name);
         (member.extra_args.join(" "), warnings.collect())
     }
 
@@ -227,8 +229,8 @@ mod tests {
         let revisions = "--auto-compaction-mode=revision --auto-compaction-retention=1000";
         for (voters, own, further, minor, flags, warning) in [
             (&["--name=a --max-txn-ops 9", "--name=b -max-txn-ops=9"][..], "", "", 7, "--max-txn-ops=9", ""),
-            (&["--max-txn-ops=9", "--max-txn-ops=8"], "", "", 7, "", "settings-differ"),
-            (&["--max-txn-ops=9", ""], "", "", 7, "", "settings-differ"),
+            (&["--max-txn-ops=9", "--max-txn-ops=8"], "", "", 7, "", Code::SettingsDiffer.name()),
+            (&["--max-txn-ops=9", ""], "", "", 7, "", Code::SettingsDiffer.name()),
             (&["--max-txn-ops=9", "--max-txn-ops=8"], "--max-txn-ops=7", "", 7, "--max-txn-ops=7", ""),
             (
                 &["--auto-compaction-retention=1", "--auto-compaction-mode=periodic --auto-compaction-retention=60m"],
@@ -238,14 +240,14 @@ mod tests {
                 "--auto-compaction-retention=1",
                 "",
             ),
-            (&[revisions, "--auto-compaction-retention=1000"], "", "", 7, "", "settings-differ"),
+            (&[revisions, "--auto-compaction-retention=1000"], "", "", 7, "", Code::SettingsDiffer.name()),
             (
                 &["--heartbeat-interval=250 --election-timeout=2500", "--heartbeat-interval=250 --election-timeout=3000"],
                 "",
                 "",
                 7,
                 "",
-                "settings-differ",
+                Code::SettingsDiffer.name(),
             ),
             (&[revisions], "", "", 4, revisions, ""),
             (&[revisions], "--auto-compaction-retention=1h", "", 7, "--auto-compaction-retention=1h", ""),
@@ -256,7 +258,7 @@ mod tests {
             (&["--experimental-corrupt-check-time=1h", "--corrupt-check-time=1h"], "", "", 7, "--corrupt-check-time=1h", ""),
             (&["--corrupt-check-time=1h"], "", "", 5, "--experimental-corrupt-check-time=1h", ""),
             (&["--enable-v2 --name a"], "", "", 5, "--enable-v2=true", ""),
-            (&["--enable-v2=true"], "", "", 6, "", "settings-unsupported"),
+            (&["--enable-v2=true"], "", "", 6, "", Code::SettingsUnsupported.name()),
             (&["--enable-v2=false"], "", "", 6, "", ""),
             (&["--max-txn-ops=$(reboot) --unsafe-no-fsync --wal-dir=/wal"], "", "", 7, "", ""),
         ] {

@@ -6,12 +6,12 @@ use std::time::Duration;
 use crate::data_dir::Vacancy;
 use crate::foreign::{ForeignUnit, pods};
 use crate::kubeadm::shell;
-use crate::process_table;
-use crate::{MemberConfig, ProcessLauncher, StaticPodLauncher, SystemdLauncher, blocking, data_dir, mark, url};
-use runner_core::Problem;
+use crate::{
+    MemberConfig, ProcessLauncher, StaticPodLauncher, SystemdLauncher, blocking, data_dir, mark, process_table, url,
+};
 use runner_core::cluster::MemberId;
 use runner_core::pipeline::{DataDir, Guarded, Identity, Launcher, MemberSpec};
-use runner_core::runner;
+use runner_core::{Problem, message, runner};
 
 pub use bootstrap::PodRestart;
 pub use exit_log::ExitLog;
@@ -221,13 +221,13 @@ impl OwnFile {
         if !self.uses(data_dir) {
             return Problem::new(format!("{path} starts another member of this node, with another data directory"))
                 .hint("if that member stays, give the new one another --unit-name or --launcher")
-                .hint(format!("if it is to leave its cluster permanently, run {} first", runner!("leave")));
+                .hint(message!("if it is to leave its cluster permanently, run {} first", runner!(Leave)));
         }
         Problem::new(format!("{path} still starts the etcd of an earlier member in {}", data_dir.display()))
             .hint("if a disk of this node is not mounted, mount it")
-            .hint(format!(
+            .hint(message!(
                 "if that member was removed or has lost its data, run {} here, and then join this node",
-                runner!("leave")
+                runner!(Leave)
             ))
             .hint(format!("if runner's state directory is lost, too: {manual_stop}"))
     }

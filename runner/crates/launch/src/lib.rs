@@ -8,6 +8,7 @@
 use std::process::Command;
 
 use runner_core::Problem;
+use runner_core::message::Message;
 
 pub use config::{
     ExternalConfig, KUBELET_CONFIG, MANIFESTS_DIR, MemberConfig, MemberTls, ProcessConfig, StaticPodConfig, SystemdConfig,
@@ -65,8 +66,8 @@ mod systemd;
 mod url;
 mod version;
 
-fn refuse(message: impl Into<String>, hints: &[&str]) -> Problem {
-    Problem { message: message.into(), hints: hints.iter().map(|hint| (*hint).to_owned()).collect() }
+fn refuse(message: impl Into<Message>, hints: &[&str]) -> Problem {
+    Problem { message: message.into(), hints: hints.iter().copied().map(Message::from).collect() }
 }
 
 /// The variables that etcd inherits from runner's environment: where programs and the home directory are, the local

@@ -179,6 +179,9 @@ fn same(one: &str, other: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
     use crate::MemberTls;
 
@@ -199,7 +202,7 @@ mod tests {
             existing: true,
             started: false,
         };
-        let shown = |problem: Problem| format!("{problem}; {}", problem.hints.join("; "));
+        let shown = |problem: Problem| format!("{}; {}", problem.message.plain(), problem.hints.plain().join("; "));
         let notes = config.add_args(&member, &[argument.to_owned()], origin).map_err(shown)?;
         Ok((config, notes))
     }

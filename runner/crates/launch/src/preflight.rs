@@ -110,6 +110,8 @@ fn readable(path: &Path) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
     use crate::MemberTls;
 
@@ -126,7 +128,7 @@ mod tests {
         let message = |change: &dyn Fn(&mut ProcessConfig)| {
             let mut bad = good.clone();
             change(&mut bad);
-            process(&bad).unwrap_err().message.replace(folder.path().to_str().unwrap(), "DIR")
+            process(&bad).unwrap_err().message.plain().replace(folder.path().to_str().unwrap(), "DIR")
         };
         assert_eq!(
             message(&|c| c.log_file = c.member.data_dir.join("log")),
@@ -156,12 +158,12 @@ mod tests {
         let plain = config(folder.path()).member;
         let check = |c: &MemberConfig, url: &str| addresses(c, &[url.to_owned()], &[], false).map_err(|e| e.message);
         assert_eq!(check(&plain, "http://127.0.0.1:1"), Ok(()));
-        assert!(check(&plain, "https://127.0.0.1:1").unwrap_err().contains("needs certificates"));
+        assert!(check(&plain, "https://127.0.0.1:1").unwrap_err().plain().contains("needs certificates"));
         let mixed = MemberConfig { tls: Some(MemberTls::in_folder("/pki")), ..plain.clone() };
         let urls = ["https://127.0.0.1:1".to_owned(), "http://127.0.0.1:2".to_owned()];
-        assert!(addresses(&mixed, &urls, &[], false).unwrap_err().message.contains("uses no TLS"));
+        assert!(addresses(&mixed, &urls, &[], false).unwrap_err().message.plain().contains("uses no TLS"));
         assert_eq!(addresses(&mixed, &urls[..1], &urls[1..], false), Ok(()));
         let metrics = MemberConfig { metrics_url: Some("https://127.0.0.1:1".into()), ..plain };
-        assert!(check(&metrics, "http://127.0.0.1:1").unwrap_err().contains("over plain HTTP"));
+        assert!(check(&metrics, "http://127.0.0.1:1").unwrap_err().plain().contains("over plain HTTP"));
     }
 }

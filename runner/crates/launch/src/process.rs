@@ -9,6 +9,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use process_wrap::std::{ChildWrapper, CommandWrap, ProcessSession};
+use runner_core::message::Message;
 use tokio::time::Instant;
 
 use super::data_dir::{Claim, locks};
@@ -19,9 +20,9 @@ use super::process_table::{self, Process};
 use super::program::EtcdProgram;
 use super::version::EtcdVersion;
 use super::{ProcessConfig, blocking, data_dir, host_names, log, preflight, refuse};
-use runner_core::Problem;
 use runner_core::cluster::{Member, MemberId};
 use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::{Problem, message};
 
 /// How many of the member's last log lines are reported.
 const LAST_WORDS: usize = 20;
@@ -243,8 +244,8 @@ impl Launcher for ProcessLauncher {
         }
     }
 
-    async fn where_to_look(&self) -> Vec<String> {
-        vec![format!("its log: {}", self.config.log_file.display())]
+    async fn where_to_look(&self) -> Vec<Message> {
+        vec![message!("its log: {}", self.config.log_file.display())]
     }
 
     async fn stop(&self, whose: &Identity) -> Result<Guarded, Problem> {

@@ -4,6 +4,7 @@
 
 use super::config::{DEFAULT_QUOTA, QUOTA};
 use super::{MemberConfig, PodPatch, flags};
+use runner_core::code::Code;
 use runner_core::human;
 use runner_core::pipeline::Finding;
 
@@ -48,7 +49,7 @@ impl ClusterQuota {
             (Some(voters), None) => {
                 set(member, voters);
                 let message = format!("using the voters' quota: --{QUOTA}={voters} ({})", describe(voters));
-                Some(Finding::info("quota-of-voters", message))
+                Some(Finding::info(Code::QuotaOfVoters, message))
             }
         }
     }
@@ -59,7 +60,7 @@ impl ClusterQuota {
         let message =
             format!("the voters' quota is {}, not etcd's default, and runner does not start this member", describe(voters));
         let remedy = format!("start its etcd with --{QUOTA}={voters}");
-        (limit(voters) != DEFAULT_QUOTA).then(|| Finding::warning("quota-of-voters", message).with_remedy(remedy))
+        (limit(voters) != DEFAULT_QUOTA).then(|| Finding::warning(Code::QuotaOfVoters, message).with_remedy(remedy))
     }
 }
 
@@ -89,12 +90,12 @@ fn warn_if_smaller(given: i64, voters: i64) -> Option<Finding> {
         describe(voters)
     );
     let remedy = format!("set {QUOTA} to {voters}, or omit it: runner then uses the voters' quota");
-    (limit(given) < limit(voters)).then(|| Finding::warning("quota-below-voters", message).with_remedy(remedy))
+    (limit(given) < limit(voters)).then(|| Finding::warning(Code::QuotaBelowVoters, message).with_remedy(remedy))
 }
 
 fn warn_unknown() -> Finding {
     let message = "no voter has reported its quota, so the new member's may be smaller".to_owned();
-    Finding::warning("quota-unknown", message)
+    Finding::warning(Code::QuotaUnknown, message)
         .with_remedy(format!("if the voters run with --{QUOTA}, give this member the same value"))
 }
 
@@ -117,14 +118,14 @@ mod tests {
     #[test]
     fn a_quota_in_a_patch_is_kept_and_compared() {
         for (text, code, added) in [
-            ("env:\n- name: ETCD_QUOTA_BACKEND_BYTES\n  value: '100'", Some("quota-below-voters"), 0),
+            ("env:\n- name: ETCD_QUOTA_BACKEND_BYTES\n  value: '100'", Some(Code::QuotaBelowVoters), 0),
             ("- {op: add, path: /spec/containers/0/command/-, value: --quota-backend-bytes=300}", None, 0),
-            ("# --quota-backend-bytes=300", Some("quota-of-voters"), 1),
+            ("# --quota-backend-bytes=300", Some(Code::QuotaOfVoters), 1),
         ] {
             let mut member = MemberConfig::default();
             let patch = PodPatch { file: "etcd.yaml".into(), text: text.to_owned() };
             let finding = ClusterQuota::of_voters(&[200]).apply(&mut member, &[patch]);
-            assert_eq!(finding.map(|finding| finding.code).as_deref(), code, "{text}");
+            assert_eq!(finding.map(|finding| finding.code), code, "{text}");
             assert_eq!(member.extra_args.len(), added, "{text}");
         }
     }
@@ -132,6 +133,6 @@ mod tests {
     #[test]
     fn an_unknown_quota_is_reported() {
         let finding = ClusterQuota::of_voters(&[]).apply(&mut MemberConfig::default(), &[]);
-        assert_eq!(finding.unwrap().code, "quota-unknown");
+        assert_eq!(finding.unwrap().code, Code::QuotaUnknown);
     }
 }

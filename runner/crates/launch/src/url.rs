@@ -100,6 +100,8 @@ fn plain(error: &std::io::Error) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -117,7 +119,7 @@ mod tests {
             ("http://n1.example:2380", "not on a host name"),
             ("http://10.0.0.1:1/x", "a path"),
         ] {
-            assert!(listen(url).unwrap_err().message.contains(why), "{url}");
+            assert!(listen(url).unwrap_err().message.plain().contains(why), "{url}");
         }
     }
 
@@ -126,8 +128,8 @@ mod tests {
         let taken = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = taken.local_addr().unwrap();
         let error = free("http://x", address).unwrap_err();
-        assert_eq!(error.message, "cannot listen on http://x: the port is in use");
-        assert!(error.hints[0].contains(&address.port().to_string()));
+        assert_eq!(error.message.plain(), "cannot listen on http://x: the port is in use");
+        assert!(error.hints[0].plain().contains(&address.port().to_string()));
         drop(taken);
         // A parallel test's connection may get this very port, and a child process between its fork and its exec still
         // has it open. So several ports are tried.
@@ -138,6 +140,6 @@ mod tests {
         });
         assert!(freed, "20 free ports, and each is said to be in use");
         let error = free("http://x", "192.0.2.1:2380".parse().unwrap()).unwrap_err();
-        assert_eq!(error.message, "cannot listen on http://x: this node has no such address");
+        assert_eq!(error.message.plain(), "cannot listen on http://x: this node has no such address");
     }
 }

@@ -118,6 +118,8 @@ fn start_of(pipe: Option<impl Read>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message;
+
     use super::*;
 
     #[test]
@@ -127,17 +129,17 @@ mod tests {
         }
         let refusal = |text: &str| text.parse::<EtcdVersion>().unwrap_err().message;
         for text in ["3.3.25", "3.9.0", "4.0.0"] {
-            assert_eq!(refusal(text), format!("runner does not know the flags of etcd {text}"));
+            assert_eq!(refusal(text), message!("runner does not know the flags of etcd {text}"));
         }
         for text in ["", "3", "3.5", "v3.5.1", "3.x.1", "99999999999.1.1"] {
-            assert_eq!(refusal(text), format!("`{text}` is not an etcd version"));
+            assert_eq!(refusal(text), message!("`{text}` is not an etcd version"));
         }
     }
 
     #[test]
     fn what_is_not_an_etcd_is_said() {
         let message = |path: &str| probe(Path::new(path)).unwrap_err().message;
-        assert_eq!(message("/no/such/etcd"), "cannot run /no/such/etcd: No such file or directory (os error 2)");
-        assert_eq!(message("/bin/true"), "/bin/true is not an etcd server: `--version` does not say `etcd Version:`");
+        assert_eq!(message("/no/such/etcd"), "cannot run /no/such/etcd: No such file or directory (os error 2)".into());
+        assert_eq!(message("/bin/true"), "/bin/true is not an etcd server: `--version` does not say `etcd Version:`".into());
     }
 }

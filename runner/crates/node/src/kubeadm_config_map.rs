@@ -1,6 +1,7 @@
 //! Reads the ClusterConfiguration that kubeadm keeps in the cluster.
 
 use runner_config::kubeadm::{ClusterDocument, Notice};
+use runner_core::code::Code;
 use runner_core::pipeline::{Failure, Finding, Outcome};
 use runner_kubernetes::{Api, ApiError, cluster_configuration, cluster_configuration_with_retries};
 
@@ -34,7 +35,7 @@ pub async fn warn_if_unused(api: &Api) -> Option<Finding> {
     let keys = parse(&text).ok()?.0.differing_keys(None);
     (!keys.is_empty()).then(|| {
         Finding::warning(
-            "kubeadm-setting-ignored",
+            Code::KubeadmSettingIgnored,
             format!("the {CONFIG_MAP} sets {}, but is not used with --endpoints alone", keys.join(", ")),
         )
         .with_remedy("if this is that cluster's etcd, pass --config, or omit --endpoints and ETCDCTL_ENDPOINTS")

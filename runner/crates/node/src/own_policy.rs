@@ -7,6 +7,8 @@ use crate::connection::trust::Trust;
 use crate::run::plugin_site::open_quiet_site;
 use jiff::Timestamp;
 use runner_core::cluster::View;
+use runner_core::message;
+use runner_core::message::{Message, Renderer};
 use runner_core::pipeline::Failure;
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_core::requirement::{PolicyId, Requirement};
@@ -61,33 +63,34 @@ impl OwnPolicy {
     }
 
     /// Fails if the requirement's key is damaged.
-    pub fn judge(&self, keys: &PolicyKeys) -> Result<Option<RequirementStatus>, Failure> {
+    pub fn judge(&self, keys: &PolicyKeys, renderer: &dyn Renderer) -> Result<Option<RequirementStatus>, Failure> {
         let Some(requirement) = keys.read_requirement()? else { return Ok(None) };
         let applied = self.resolve(&keys.list_stored()).map(|set| set.list_policies()).unwrap_or_default();
         let objection = match &self.own {
             Err(failure) if requirement.later_key.is_none() => {
-                Some(format!("the cluster requires {requirement}, and this node's cannot be read: {}", failure.message))
+                Some(message!("the cluster requires {requirement}, and this node's cannot be read: {}", failure.message))
             }
             _ => requirement.find_objection(&applied).map(|refusal| refusal.message.clone()),
         };
+        let objection = objection.map(|why| renderer.render(&why));
         let has = |accepted: &&PolicyId| objection.is_none() && applied.iter().any(|own| own.id.digest == accepted.digest);
         let met_by = requirement.policies.iter().rfind(has).cloned();
         Ok(Some(RequirementStatus { requirement, is_met: objection.is_none(), met_by, objection }))
     }
 
     /// Returns a sentence for each of this node's policies, and for the plugins of its profile.
-    pub fn describe(&self) -> Vec<String> {
+    pub fn describe(&self) -> Vec<Message> {
         let own = match &self.own {
             Ok(own) => own,
-            Err(failure) => return vec![format!("this node's policy cannot be read: {}", failure.message)],
+            Err(failure) => return vec![message!("this node's policy cannot be read: {}", failure.message)],
         };
         let mut lines = Vec::new();
         for policy in &own.policies {
-            lines.push(format!("this node has the policy {}, from {}", policy.id, policy.file.display()));
+            lines.push(message!("this node has the policy {}, from {}", policy.id, policy.file.display()));
         }
         for plugin in &own.plugins {
             lines.extend(
-                plugin.mandatory.iter().map(|profile| format!("the profile {profile} has the plugin {}", plugin.name)),
+                plugin.mandatory.iter().map(|profile| message!("the profile {profile} has the plugin {}", plugin.name)),
             );
         }
         lines
@@ -106,13 +109,16 @@ impl OwnPolicy {
         let notify = async {
             let set = self.resolve(stored)?;
             for refusal in &set.unusable {
-                host.warn(&format!("a policy's notifiers are not called: {}", refusal.message));
+                host.warn(&message!("a policy's notifiers are not called: {}", refusal.message));
             }
             let open_site = || open_quiet_site(&trust, endpoints, None, host);
-            Box::pin(set.notify(log, changed, open_site, host.defaults())).await
+            let ends = log.render_ends(&*host.get_outside_renderer());
+            Box::pin(set.notify(&ends, changed, open_site, host.defaults())).await
         };
-        let warnings = notify.await.unwrap_or_else(|failure| vec![format!("no notifier was called: {}", failure.message)]);
-        warnings.iter().for_each(|warning| host.warn(warning));
+        match notify.await {
+            Ok(warnings) => warnings.iter().for_each(|warning| host.warn(warning)),
+            Err(failure) => host.warn(message!("no notifier was called: {}", failure.message)),
+        }
     }
 
     /// Returns `None` if no policy and no plugin applies.

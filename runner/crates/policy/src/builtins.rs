@@ -3,8 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use runner_core::Problem;
-use runner_core::whole_file;
+use runner_core::{Problem, message, whole_file};
 use runner_host::{Builtin, digest_of};
 
 use super::chosen_plugin::ChosenPlugin;
@@ -51,7 +50,7 @@ pub fn suggest(mut problem: Problem, name: &str) -> Problem {
     if let Some(builtin) = Builtin::all().iter().find(|builtin| builtin.name == name || builtin.source() == name) {
         problem.hints.insert(
             0,
-            format!(
+            message!(
                 "a plugin of this name is built in, and need not be added: write {} in a policy or after --plugins",
                 builtin.source()
             ),

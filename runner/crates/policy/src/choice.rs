@@ -97,7 +97,7 @@ impl PolicyRequest {
         let mut leave_out = |what: &str, failure: Failure| match self.override_reason.is_some() {
             // A mistake in a policy must not stand in the way in an emergency.
             true => {
-                overrides.push(format!("{what}: {}", failure.message));
+                overrides.push(format!("{what}: {}", failure.message.quote()));
                 Ok(())
             }
             false => Err(failure),

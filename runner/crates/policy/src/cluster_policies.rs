@@ -10,11 +10,12 @@ use std::time::Duration;
 use runner_config::grants::Grants;
 use runner_config::policy::{Diagnostic, HumanDuration, MAX_SIZE, PolicyFile, Spec, Timeouts, Watch};
 use runner_config::trust::SecretName;
+use runner_core::message::Message;
 use runner_core::pipeline::Failure;
 use runner_core::policy_keys::{PolicyKeys, StoredPolicy, refuse_stored};
 use runner_core::requirement::{AppliedPolicy, PolicyId};
-use runner_core::{runner, user_file};
-use runner_host::{Builtin, GRANT_HINT_START, Limits};
+use runner_core::{message, runner, user_file};
+use runner_host::{Builtin, Limits};
 
 use super::chosen_plugin::ChosenPlugin;
 use super::plugin_entries::{Entry, convert_limits, read_entries};
@@ -44,7 +45,7 @@ impl ClusterPolicy {
     /// Reads a policy that has no artifact.
     pub(super) fn read_unsigned(stored: &StoredPolicy) -> Result<Self, Failure> {
         let read = || Self::of_file(parse_stored(stored, Carrier::Key)?, RuleFiles::Stored(&stored.files));
-        read().map_err(|diagnostic| refuse_stored(&stored.id.name, &Failure::bad_input(diagnostic).message))
+        read().map_err(|diagnostic| refuse_stored(&stored.id.name, diagnostic.to_string()))
     }
 
     /// Returns the plugins for a check on a machine that need not have the nodes' secrets. A check reads no secret, but would read a
@@ -194,26 +195,23 @@ fn check_carried(file: &PolicyFile, index: usize, carrier: Carrier) -> Result<()
     }
 }
 
-/// Replaces the advice to add a grant, which only a signed policy can have.
-pub fn explain_missing_grant(mut failure: Failure) -> Failure {
-    if failure.hints.iter().any(|hint| hint.starts_with(GRANT_HINT_START)) {
-        failure.hints = vec![format!("a cluster's policy must be signed to have grants: {}", describe_signing())];
-    }
-    failure
+/// Returns the hint for a plugin of an unsigned policy that lacks a grant.
+pub fn advise_signing_for_grants() -> Message {
+    message!("a cluster's policy must be signed to have grants: {}", describe_signing())
 }
 
-fn describe_signing() -> String {
-    format!(
+fn describe_signing() -> Message {
+    message!(
         "push the policy with {}, sign it, and apply that reference; each node needs a trust entry for it",
-        runner!("policy push FILE oci://HOST/REPOSITORY:TAG")
+        runner!(PolicyPush, "FILE", "oci://HOST/REPOSITORY:TAG")
     )
 }
 
-fn describe_way() -> String {
-    format!(
+fn describe_way() -> Message {
+    message!(
         "put that part into each node's /etc/runner/policy.yaml, which applies beside the cluster's policies; {} makes sure \
          that every node has it",
-        runner!("policy require")
+        runner!(PolicyRequire)
     )
 }
 

@@ -8,9 +8,11 @@ use runner_core::Problem;
 use runner_core::call_facts::CallFacts;
 use runner_core::change::{Change, ChangeKind, Notice};
 use runner_core::cluster::{MemberId, View};
+use runner_core::code::Code;
 use runner_core::event::Event;
 use runner_core::pipeline::{
-    Answer, Failure, Finding, Mode, Newcomer, PolicyEngine, PolicyUpdate, Readiness, Refreshed, RunPlan, Sample, Verdict,
+    Answer, Failure, Finding, Mode, Newcomer, PluginFinding, PolicyEngine, PolicyUpdate, Readiness, Refreshed, RunPlan,
+    Sample, Verdict,
 };
 use runner_core::policy_keys::StoredEntry;
 use runner_core::summary::PolicySummary;
@@ -88,7 +90,7 @@ impl Policy {
 
     /// Returns today's set, or `None` if its sources are the same. Also returns why this node's files cannot be read.
     async fn read_set(&self, stored: &[StoredEntry], files: Files) -> (Option<PolicySet>, Option<Problem>) {
-        let progress = |text: &str| self.site.sink.emit(Event::now(Finding::info("cluster-policy", text).to_event()));
+        let progress = |text: &str| self.site.sink.emit(Event::now(Finding::info(Code::ClusterPolicy, text).to_event()));
         match self.set.refresh(stored, files, &self.defaults, &progress).await {
             Ok(set) => (set, None),
             // The cluster's policies apply even while the files cannot be used.
@@ -205,7 +207,7 @@ impl PolicyEngine for Policy {
         facts: &CallFacts,
         view: &Arc<View>,
         newcomer: &Newcomer,
-    ) -> Vec<Answer<Vec<Finding>>> {
+    ) -> Vec<Answer<Vec<PluginFinding>>> {
         let mut calls = Vec::new();
         for layer in self.select_layers(mode) {
             calls.push(layer.plugins.check(mode, facts, view, newcomer));

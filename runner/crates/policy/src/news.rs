@@ -2,9 +2,9 @@
 
 use runner_core::call_facts::CallFacts;
 use runner_core::change::{Change, Occasion};
+use runner_core::event::Event;
 use runner_core::pipeline::{Failure, PolicyEngine as _, Timeouts};
 use runner_core::requirement::PolicyId;
-use runner_core::run_log::RunLog;
 use runner_host::Role;
 use tokio::time::timeout;
 
@@ -31,11 +31,11 @@ impl PolicySet {
         self.load_only(notifiers, site, defaults)
     }
 
-    /// Calls the notifiers that want the end of every run. `changed` has the policies that the command has changed, if any.
+    /// Calls the notifiers that want the end of every run. `ends` are its first and its last event. `changed` has the policies that the command has changed, if any.
     /// Opens the site only if there is such a notifier. Returns a sentence for each failure.
     pub async fn notify(
         &self,
-        log: &RunLog,
+        ends: &[Event],
         changed: Option<Vec<PolicyId>>,
         open_site: impl FnOnce() -> Result<PluginSite, Failure>,
         defaults: &Defaults,
@@ -58,7 +58,7 @@ impl PolicySet {
         if let Some(changed) = changed {
             facts.policies = changed;
         }
-        let Ok(answers) = timeout(Timeouts::default().announce, policy.notify(&facts, &log.list_ends(), None)).await else {
+        let Ok(answers) = timeout(Timeouts::default().announce, policy.notify(&facts, ends, None)).await else {
             return Ok(vec!["a notifier has not answered in time".to_owned()]);
         };
         let failures =

@@ -4,6 +4,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use runner_core::change::ChangeKind;
+use runner_core::code::Code;
 use runner_core::pipeline::{Finding, Severity};
 use runner_core::requirement::AppliedPolicy;
 
@@ -18,19 +19,19 @@ impl NodePolicy {
     /// member that joins will sync its log, if that is on this machine.
     pub fn list_notes(&self, change: ChangeKind, log_dir: Option<&Path>, program: &Distribution) -> Vec<Finding> {
         let mut notes = vec![match &self.title {
-            Some(policy) => Finding::info("policy", format!("using the policy {policy}")),
+            Some(policy) => Finding::info(Code::Policy, format!("using the policy {policy}")),
             None if self.plugins.is_empty() => {
-                Finding::info("no-policy", "no policy file applies; policies that the cluster stores still do")
+                Finding::info(Code::NoPolicy, "no policy file applies; policies that the cluster stores still do")
             }
-            None => Finding::info("no-policy", "no policy file applies, only single plugins"),
+            None => Finding::info(Code::NoPolicy, "no policy file applies, only single plugins"),
         }];
         if let Some(profile) = &self.profile {
-            notes.push(Finding::info("profile", format!("using the profile {profile}")));
+            notes.push(Finding::info(Code::Profile, format!("using the profile {profile}")));
         }
         notes.extend(note_skipped(&self.plugins, change, program));
         for text in &self.overrides {
             let remedy = "to make this permanent, change the policy";
-            notes.push(Finding::warning("policy-overridden", text.clone()).with_remedy(remedy));
+            notes.push(Finding::warning(Code::PolicyOverridden, text.clone()).with_remedy(remedy));
         }
         notes.extend(self.list_disk_notes(change, log_dir, program));
         notes
@@ -55,7 +56,7 @@ impl NodePolicy {
                 }
                 _ => return None,
             };
-            Some(Finding::warning("disk-not-checked", message))
+            Some(Finding::warning(Code::DiskNotChecked, message))
         });
         notes.collect()
     }
@@ -65,14 +66,14 @@ impl Layer {
     /// Returns the notes about the cluster's policies.
     pub(crate) fn list_stored_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
         let describe =
-            |policy: &AppliedPolicy| Finding::info("cluster-policy", format!("using the cluster's policy {}", policy.id));
+            |policy: &AppliedPolicy| Finding::info(Code::ClusterPolicy, format!("using the cluster's policy {}", policy.id));
         self.policies.iter().map(describe).chain(note_skipped(&self.plugins, change, program)).collect()
     }
 }
 
 pub(crate) fn note_changed_files() -> Finding {
     let message = "the policy may have changed since the run began: its old and its new rules both apply";
-    Finding::warning("policy-changed", message)
+    Finding::warning(Code::PolicyChanged, message)
 }
 
 fn note_skipped(plugins: &[ChosenPlugin], change: ChangeKind, program: &Distribution) -> Vec<Finding> {
@@ -93,5 +94,5 @@ fn describe_skipped(plugin: &ChosenPlugin, change: ChangeKind) -> Finding {
         }
         None => (Severity::Info, "it judges only a member that joins".to_owned()),
     };
-    Finding::new(severity, "not-judged", format!("{name} is not asked about this change: {why}"))
+    Finding::new(severity, Code::NotJudged, format!("{name} is not asked about this change: {why}"))
 }

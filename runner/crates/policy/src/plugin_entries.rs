@@ -118,7 +118,7 @@ pub fn components(
     at: &dyn Fn(&str, String) -> Diagnostic,
 ) -> Result<Vec<Resolved>, Diagnostic> {
     let found = resolver::resolve_entry(plugin, folder, store).map_err(|failure| {
-        let mut diagnostic = at("source", failure.problem.message);
+        let mut diagnostic = at("source", failure.message.quote());
         diagnostic.hints = failure.problem.hints;
         diagnostic
     })?;
@@ -131,7 +131,7 @@ pub fn components(
         let what =
             format!("the directory {} holds {} components, but this key is for a single one", path.display(), found.len());
         let mut diagnostic = at(key, what);
-        diagnostic.hints.push("write a separate entry for each such component, with its file as the source".to_owned());
+        diagnostic.hints.push("write a separate entry for each such component, with its file as the source".into());
         return Err(diagnostic);
     }
     Ok(found)

@@ -8,7 +8,7 @@ use runner_config::policy::{self, Diagnostic, HumanDuration, PolicyFile};
 use runner_config::profile::{Profile, ProfileFile};
 use runner_core::pipeline::{Failure, FailurePolicy, Mode};
 use runner_core::requirement::PolicyId;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_host as plugins;
 use runner_supply::{Digest, Store};
 
@@ -126,7 +126,7 @@ impl Mandatory {
         let refused = |key: &str, what: &str| {
             let mut diagnostic =
                 file.plugin_diagnostic(i, key, format!("{name} is mandatory in the profile {profile}, {what}"));
-            diagnostic.hints.push(MAY.to_owned());
+            diagnostic.hints.push(MAY.into());
             diagnostic
         };
         if chosen.resolve_pin().as_deref() != Some(digest) {
@@ -310,7 +310,7 @@ pub fn check_resumed(defaults: &Defaults, plugins: &[ChosenPlugin]) -> Result<()
         if !plugins.iter().any(|chosen| chosen.name == name && chosen.mandatory.is_some()) {
             let text = format!("the run was begun without {name}, which is mandatory in the profile {}", profile.title());
             return Err(
-                Failure::bad_input(text).hint(format!("{} undoes the run; a new join asks the plugin", runner!("rollback")))
+                Failure::bad_input(text).hint(message!("{} undoes the run; a new join asks the plugin", runner!(Rollback)))
             );
         }
     }

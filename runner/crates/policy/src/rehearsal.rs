@@ -7,16 +7,15 @@ use async_trait::async_trait;
 use jiff::Timestamp;
 use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, NoCapabilities};
 use runner_config::grants::Grants;
-use runner_core::Problem;
 use runner_core::call_facts::CallFacts;
 use runner_core::change::{Change, ChangeKind, InitiatorKind};
 use runner_core::cluster::{Cluster, View};
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Mode, PolicyEngine as _};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::rehearsal::{Repair, rehearse};
-use runner_core::{clock, runner};
+use runner_core::{Problem, clock, message, runner};
 use runner_host::{Builtin, Loading, Plugins};
-use serde::Serialize;
 use tokio::time::timeout;
 
 use crate::Policy;
@@ -29,19 +28,16 @@ use crate::site::PluginSite;
 const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// What the effective policy says about the replacement of a dead voter.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rehearsal {
     /// The answers. There are none in a cluster that the loss of a voter would stop.
     pub repairs: Vec<Repair>,
     /// Why no repair would begin on this node, whatever the rules say.
-    #[serde(serialize_with = "write_messages")]
     pub unusable: Vec<Problem>,
     /// Why plugins would be left out of a repair.
-    #[serde(serialize_with = "write_messages")]
     pub left_out: Vec<Problem>,
     /// Why the requirement refuses this node.
-    pub unmet: Option<String>,
+    pub unmet: Option<Message>,
     /// For how many milliseconds the gate makes a successor wait after it has caught up.
     pub stability_ms: u128,
     /// The time for which the answers hold.
@@ -49,7 +45,7 @@ pub struct Rehearsal {
     /// The plugins that were asked, and that may answer differently at another time.
     pub clock_readers: Vec<String>,
     /// What could not be asked, one sentence each.
-    pub skipped: Vec<String>,
+    pub skipped: Vec<Message>,
 }
 
 /// The cluster of a rehearsal.
@@ -93,14 +89,14 @@ impl Stage<'_> {
             ..Rehearsal::default()
         };
         if has_unfetched {
-            rehearsal.skipped.push("the signed policies that this node has not fetched yet".to_owned());
+            rehearsal.skipped.push("the signed policies that this node has not fetched yet".into());
         }
         let limit = if self.is_quick { QUICK_TIMEOUT } else { Duration::MAX };
         let ask = async { self.ask_plugins(layer, open_site()?, defaults, &mut rehearsal).await };
         match timeout(limit, ask).await {
             Ok(Ok(())) => {}
             Ok(Err(failure)) => rehearsal.unusable.push(failure.problem),
-            Err(_) => rehearsal.skipped.push(format!("the rules, which take more than {} s", QUICK_TIMEOUT.as_secs())),
+            Err(_) => rehearsal.skipped.push(message!("the rules, which take more than {} s", QUICK_TIMEOUT.as_secs())),
         }
         rehearsal
     }
@@ -148,12 +144,12 @@ impl Stage<'_> {
             if plugin.grants != Grants::default() || !plugin.metrics.is_empty() {
                 entry.triggers.operations = Some(Vec::new());
                 let need = if plugin.metrics.is_empty() { "use its grants" } else { "read the members' metrics" };
-                rehearsal.skipped.push(format!("{name}, which would {need}"));
+                rehearsal.skipped.push(message!("{name}, which would {need}"));
             } else if uncompiled.contains(name) {
-                let mut text = format!("{name}, which no check or change on this node has compiled yet");
+                let mut text = message!("{name}, which no check or change on this node has compiled yet");
                 // An upgrade replaces the built-in plugins, and the operator then needs the rehearsal most.
                 if let Some(builtin) = Builtin::find(&plugin.path) {
-                    text += &format!("; {} compiles it", runner!("plugin inspect {}", builtin.source()));
+                    text.push(message!("; {} compiles it", runner!(PluginInspect, builtin.source())));
                 }
                 rehearsal.skipped.push(text);
             } else if plugin.config(program).is_ok_and(|config| config.may_read_clock()) {
@@ -167,7 +163,7 @@ impl Stage<'_> {
         let facts = CallFacts::read(policy.summary(), self.client, &self.view.endpoints()).await;
         let (repairs, unread) = rehearse(&policy, &facts, self.view, &self.set.watch.except, rehearsal.at).await;
         rehearsal.repairs = repairs;
-        rehearsal.skipped.extend(unread.map(|why| format!("the Nodes' labels: {why}")));
+        rehearsal.skipped.extend(unread.map(|why| message!("the Nodes' labels: {}", why)));
         Ok(())
     }
 }
@@ -190,8 +186,4 @@ impl CapabilityProvider for Silent {
     async fn prepare(&self, plugin: &str, grants: &Grants) -> Result<Vec<(String, String)>, HostError> {
         self.0.prepare(plugin, grants).await
     }
-}
-
-fn write_messages<S: serde::Serializer>(problems: &[Problem], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(problems.iter().map(|problem| &problem.message))
 }

@@ -4,9 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use runner_core::change::InitiatorKind;
+use runner_core::code::Code;
+use runner_core::message::{Message, Renderer};
 use runner_core::pipeline::Finding;
-use runner_core::runner;
 use runner_core::text::one_line;
+use runner_core::{Problem, message, runner};
+use serde_json::{Value, json};
 
 use crate::MAX_LINE_CHARS;
 use crate::rehearsal::Rehearsal;
@@ -44,36 +47,51 @@ impl Rehearsal {
     }
 
     /// Returns the answers, and what was not asked.
-    pub fn render(&self) -> Vec<String> {
-        let skipped = self.skipped.iter().map(|what| one_line(&format!("not asked: {what}"), MAX_LINE_CHARS));
-        let answers = self.describe_repairs().into_iter().map(|(text, _)| text);
+    pub fn describe(&self) -> Vec<Message> {
+        let skipped = self.skipped.iter().map(|what| message!("not asked: {}", what).shorten(MAX_LINE_CHARS));
+        let answers = self.describe_repairs().into_iter().map(|(text, _)| Message::from(text));
         answers.chain(self.describe_time()).chain(skipped).collect()
     }
 
+    /// Returns the rehearsal as a JSON object.
+    pub fn render_json(&self, renderer: &dyn Renderer) -> Value {
+        let render = |problems: &[Problem]| Vec::from_iter(problems.iter().map(|problem| renderer.render(&problem.message)));
+        json!({
+            "repairs": self.repairs,
+            "unusable": render(&self.unusable),
+            "leftOut": render(&self.left_out),
+            "unmet": self.unmet.as_ref().map(|why| renderer.render(why)),
+            "stabilityMs": self.stability_ms,
+            "at": self.at,
+            "clockReaders": self.clock_readers,
+            "skipped": renderer.render_all(&self.skipped),
+        })
+    }
+
     /// Says for which time the answers hold, if another time may have other answers.
-    fn describe_time(&self) -> Option<String> {
+    fn describe_time(&self) -> Option<Message> {
         if self.repairs.is_empty() || self.clock_readers.is_empty() {
             return None;
         }
         let (at, names) = (self.at, one_line(&self.clock_readers.join(", "), MAX_LINE_CHARS));
-        let command = runner!("policy apply FILE --dry-run --at TIME");
-        Some(format!("that holds for {at:.0}, but {names} may read the clock; {command} asks about another time"))
+        let command = runner!(PolicyApply, "FILE", "--dry-run", "--at", "TIME");
+        Some(message!("that holds for {at:.0}, but {names} may read the clock; {} asks about another time", command))
     }
 
     /// Returns the warnings about policies that cannot be loaded. A rule's refusal is none.
     pub fn list_warnings(&self) -> Vec<Finding> {
-        let warn = |code: &str, message: String, remedy: Option<String>| Finding {
+        let warn = |code: Code, message: Message, remedy: Option<Message>| Finding {
             remedy,
-            ..Finding::warning(code, one_line(&message, MAX_LINE_CHARS))
+            ..Finding::warning(code, message.shorten(MAX_LINE_CHARS))
         };
         let mut warnings = Vec::new();
         for problem in &self.unusable {
-            let message = format!("a repair from this node would need an override: {}", problem.message);
-            warnings.push(warn("policy-unusable", message, problem.hints.first().cloned()));
+            let message = message!("a repair from this node would need an override: {}", problem.message);
+            warnings.push(warn(Code::PolicyUnusable, message, problem.hints.first().cloned()));
         }
         for problem in &self.left_out {
-            let message = format!("a repair from this node would leave out a plugin: {}", problem.message);
-            warnings.push(warn("plugins-unusable", message, problem.hints.first().cloned()));
+            let message = message!("a repair from this node would leave out a plugin: {}", problem.message);
+            warnings.push(warn(Code::PluginsUnusable, message, problem.hints.first().cloned()));
         }
         warnings
     }

@@ -2,6 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use runner_core::code::Code;
+use runner_core::message;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Finding, JournalState};
 use runner_host::{Builtin, digest_of};
 
@@ -26,11 +29,11 @@ impl NodePolicy {
     }
 
     /// Drops the plugins that are built into another program. An undo would only notify them, and must not depend on them.
-    pub fn drop_absent_plugins(&mut self, program: &Distribution, warn: impl Fn(&str)) {
+    pub fn drop_absent_plugins(&mut self, program: &Distribution, warn: impl Fn(&Message)) {
         self.plugins.retain(|plugin| match plugin.config(program) {
             Ok(_) => true,
             Err(failure) => {
-                warn(&format!("{}; it is not notified of the undo", failure.message));
+                warn(&message!("{}; it is not notified of the undo", failure.message));
                 false
             }
         });
@@ -87,7 +90,7 @@ impl NodePolicy {
         }
         if state.replace_intended && !is_over && !is_unchanged {
             let message = "today's policy is not asked once the replaced voter has left: the run finishes as it began";
-            return Ok(Some(Finding::warning("policy-changed", message)));
+            return Ok(Some(Finding::warning(Code::PolicyChanged, message)));
         }
         Ok(None)
     }

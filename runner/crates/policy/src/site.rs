@@ -6,6 +6,7 @@ use std::sync::Arc;
 use runner_capabilities::{HostContext, SystemProvider};
 use runner_core::change::PolicyInput;
 use runner_core::event::EventSink;
+use runner_core::message::Message;
 use runner_core::pipeline::Failure;
 use runner_etcd::EtcdCluster;
 use runner_host::{Loading, PluginConfig, Recorder};
@@ -33,7 +34,7 @@ pub struct PluginSite {
     pub log_dir: Option<PathBuf>,
     /// The directory for compiled plugins.
     pub cache_dir: Option<PathBuf>,
-    pub sink: Arc<dyn EventSink>,
+    pub sink: Arc<dyn EventSink<Message>>,
     pub recorder: Option<Arc<dyn Recorder>>,
 }
 

@@ -1,11 +1,12 @@
 //! Shows each policy that a cluster stores, and whether this node is ready to obey it. Fetches nothing.
 
 use jiff::Timestamp;
+use runner_core::message::{Message, Renderer};
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_core::requirement::PolicyId;
-use runner_core::runner;
 use runner_core::summary::Author;
 use runner_core::text::{one_line, quote_for_shell};
+use runner_core::{message, runner};
 use serde::Serialize;
 
 use crate::MAX_LINE_CHARS;
@@ -36,16 +37,16 @@ pub struct StoredStatus {
 }
 
 impl StoredStatus {
-    pub fn list(keys: &PolicyKeys, supply: &PolicySupply) -> Vec<Self> {
+    pub fn list(keys: &PolicyKeys, supply: &PolicySupply, renderer: &dyn Renderer) -> Vec<Self> {
         let entries = keys.list_names().into_iter().zip(keys.list_stored());
-        entries.map(|(name, entry)| Self::describe(name, entry, supply)).collect()
+        entries.map(|(name, entry)| Self::read(name, entry, supply, renderer)).collect()
     }
 
-    fn describe(name: String, entry: StoredEntry, supply: &PolicySupply) -> Self {
+    fn read(name: String, entry: StoredEntry, supply: &PolicySupply, renderer: &dyn Renderer) -> Self {
         let mut status = Self { name, ..Self::default() };
         let stored = match entry {
             Ok(stored) => stored,
-            Err(refusal) => return Self { error: Some(refusal.problem.message), ..status },
+            Err(refusal) => return Self { error: Some(renderer.render(&refusal.message)), ..status },
         };
         match supply.read_stored(&stored) {
             Ok((policy, missing_secrets)) => {
@@ -57,7 +58,7 @@ impl StoredStatus {
                 status.lacks = Some("a verified copy of the policy".to_owned());
                 status.is_unfetched = true;
             }
-            Err(unusable) => status.error = Some(unusable.refusal.problem.message),
+            Err(unusable) => status.error = Some(renderer.render(&unusable.refusal.message)),
         }
         let is_ready = stored.artifact.as_ref().map(|_| status.error.is_none() && status.lacks.is_none());
         Self { set_at: stored.set_at, set_by: stored.set_by, artifact: stored.artifact, is_ready, ..status }
@@ -75,21 +76,23 @@ impl StoredStatus {
         &self.name
     }
 
-    pub fn render_text(&self) -> String {
-        let Some(digest) = &self.digest else { return one_line(self.error.as_deref().unwrap_or_default(), MAX_LINE_CHARS) };
+    pub fn describe(&self) -> Message {
+        let Some(digest) = &self.digest else {
+            return one_line(self.error.as_deref().unwrap_or_default(), MAX_LINE_CHARS).into();
+        };
         let since =
             self.set_at.zip(self.set_by.as_ref()).map(|(at, by)| format!(", since {at:.0}, by {by}")).unwrap_or_default();
         let first = format!("the cluster stores the policy {}{since}", PolicyId::new(self.name.clone(), digest.clone()));
         let first = one_line(&first, MAX_LINE_CHARS);
-        let Some(artifact) = &self.artifact else { return first };
+        let Some(artifact) = &self.artifact else { return first.into() };
         let second = match &self.lacks {
-            Some(_) if self.is_unfetched => format!(
+            Some(_) if self.is_unfetched => message!(
                 "this node is not ready: its next change needs the registry, unless you run {}",
-                runner!("policy pull {}", quote_for_shell(artifact))
+                runner!(PolicyPull, quote_for_shell(artifact))
             ),
-            Some(lacks) => format!("this node has {artifact}, but is not ready: it lacks {lacks}"),
-            None => format!("this node is ready: it has verified {artifact}"),
+            Some(lacks) => message!("this node has {artifact}, but is not ready: it lacks {lacks}"),
+            None => message!("this node is ready: it has verified {artifact}"),
         };
-        format!("{first}\n  {second}")
+        message!("{first}\n  {}", second)
     }
 }

@@ -1,8 +1,9 @@
 //! What the operator is told after a recovery, and the hints that several refusals share.
 
 use runner_core::cluster::{Alarm, AlarmKind, Member};
-use runner_core::runner;
+use runner_core::message::Message;
 use runner_core::text::quote_for_shell;
+use runner_core::{message, runner};
 
 use crate::situation::Survivor;
 use crate::{LocalMember, Recovery};
@@ -18,7 +19,7 @@ pub(crate) const STOP_OTHERS_HINT: &str = "to go back to the snapshot all the sa
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JoinMethod<'a> {
     /// By `runner join`, with these flags for the launcher and for TLS.
-    Runner(&'a str),
+    Runner(&'a [String]),
     /// As whole nodes of a kubeadm cluster.
     Kubeadm,
     /// By the tool that has written their units.
@@ -26,9 +27,9 @@ pub enum JoinMethod<'a> {
 }
 
 /// Returns what to do after a recovery, in order.
-pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<String> {
+pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Message> {
     let endpoints = quote_for_shell(&recovery.plan.client_urls.join(","));
-    let mut steps = Vec::new();
+    let mut steps: Vec<Message> = Vec::new();
     // Scripts also make copies with --ignore-member, and the nodes of such a source look like old nodes.
     let may_be_copy =
         recovery.separation.is_copy || (recovery.request.snapshot.is_some() && !recovery.request.ignored_members.is_empty());
@@ -37,42 +38,44 @@ pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Strin
         steps.push(
             "if this is a copy of a cluster that must go on working, run none of these steps on that cluster's nodes or \
              against its API servers"
-                .to_owned(),
+                .into(),
         );
     }
     steps.push(match method {
         JoinMethod::Kubeadm => "restart this node's control plane, whose caches may have lost writes: \
                                 `pkill -x kube-apiserver; pkill -x kube-controller; pkill -x kube-scheduler`"
-            .to_owned(),
-        _ => "restart the clients that cache data, such as Kubernetes' API servers and controllers".to_owned(),
+            .into(),
+        _ => "restart the clients that cache data, such as Kubernetes' API servers and controllers".into(),
     });
     if may_have_old_nodes {
+        let mut leave = runner!(Leave).elsewhere();
         // Without its record, nothing shows the recovery to an old node.
-        let mode = if recovery.origin.is_some() && !may_be_copy { "" } else { " --after-recovery" };
+        if recovery.origin.is_none() || may_be_copy {
+            leave = leave.with_arguments(["--after-recovery"]);
+        }
+        leave = leave.with_arguments(["--endpoints", &endpoints]);
         // The operator has given up the writes since the snapshot already.
-        let waiver =
-            if recovery.request.snapshot.is_some() && recovery.request.ignores_newer { " --ignore-newer" } else { "" };
-        steps.push(format!(
-            "on each old node that still has its data, and one node at a time, run {}",
-            runner!("leave{mode} --endpoints {endpoints}{waiver}").elsewhere()
-        ));
+        if recovery.request.snapshot.is_some() && recovery.request.ignores_newer {
+            leave = leave.with_arguments(["--ignore-newer"]);
+        }
+        steps.push(message!("on each old node that still has its data, and one node at a time, run {}", leave));
     }
     match method {
-        JoinMethod::Runner(flags) => steps.push(format!(
+        JoinMethod::Runner(flags) => steps.push(message!(
             "on each further node, one at a time, with etcd's CA and its own --advertise-address, run {}",
-            runner!("join --endpoints {endpoints}{flags}").elsewhere()
+            runner!(Join, "--endpoints", endpoints).with_arguments(flags).on_new_node()
         )),
         JoinMethod::OtherTool => steps.push(
             "add each further node with the tool that has set up this one, one at a time, as a new member of an existing \
              cluster; do not start its old unit before that"
-                .to_owned(),
+                .into(),
         ),
         JoinMethod::Kubeadm => {
             if may_have_old_nodes {
                 steps.push(
                     "only after that command has succeeded on a node, and you have copied out any data that it has kept inside etcd's \
                      data directory, run `kubeadm reset` there"
-                        .to_owned(),
+                        .into(),
                 );
             }
             let names = recovery.former_members.iter().filter(|member| member.started() && !member.peer_urls.is_empty());
@@ -80,27 +83,27 @@ pub fn list_next_steps(recovery: &Recovery, method: JoinMethod<'_>) -> Vec<Strin
             let names = names.filter(|member| member.name != recovery.plan.name);
             let names: Vec<_> = names.map(|member| quote_for_shell(&member.name)).collect();
             if !names.is_empty() {
-                steps.push(format!("delete the old nodes: `kubectl delete node --ignore-not-found -- {}`", names.join(" ")));
+                steps
+                    .push(message!("delete the old nodes: `kubectl delete node --ignore-not-found -- {}`", names.join(" ")));
             }
             steps.extend([
                 "get a key here with `kubeadm init phase upload-certs --upload-certs --kubeconfig /etc/kubernetes/./admin.conf`, and a line for it with \
-                 `kubeadm token create --print-join-command --certificate-key KEY`"
-                    .to_owned(),
-                format!(
+                 `kubeadm token create --print-join-command --certificate-key KEY`".into(),
+                message!(
                     "run that line with {} in place of `kubeadm join` on each further node, one at a time",
-                    runner!("kubeadm-join")
+                    runner!(KubeadmJoin)
                 ),
             ]);
         }
     }
-    steps.push(format!("{} here shows whether an old member has come back", runner!("status").without_endpoints()));
+    steps.push(message!("{} here shows whether an old member has come back", runner!(Status).without_endpoints()));
     steps
 }
 
 /// Returns the hint for data that etcd cannot be forced to use.
-pub(crate) fn suggest_own_database(local: &LocalMember) -> String {
+pub(crate) fn suggest_own_database(local: &LocalMember) -> Message {
     let path = quote_for_shell(&local.node.database_path().display().to_string());
-    format!("to make a new cluster from this node's database alone, run {}", runner!("recover --snapshot {path}"))
+    message!("to make a new cluster from this node's database alone, run {}", runner!(Recover, "--snapshot", path))
 }
 
 pub(crate) fn join_labels<'a>(survivors: impl IntoIterator<Item = &'a Survivor>) -> String {
@@ -122,6 +125,7 @@ pub(crate) fn name_alarm<'a>(alarm: Alarm, mut members: impl Iterator<Item = &'a
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     use serde_json::json;
 
     use super::*;
@@ -144,9 +148,13 @@ mod tests {
         .unwrap();
 
         let mut printed = Vec::new();
-        for method in [JoinMethod::Kubeadm, JoinMethod::Runner(" --launcher systemd"), JoinMethod::OtherTool] {
+        for method in [
+            JoinMethod::Kubeadm,
+            JoinMethod::Runner(&["--launcher".to_owned(), "systemd".to_owned()]),
+            JoinMethod::OtherTool,
+        ] {
             let mut rest = section.as_str();
-            for command in list_next_steps(&recovery, method).join("\n").split('`').skip(1).step_by(2) {
+            for command in list_next_steps(&recovery, method).plain().join("\n").split('`').skip(1).step_by(2) {
                 rest = rest.split_once(command).unwrap_or_else(|| panic!("{method:?}: `{command}` is not in:\n{rest}")).1;
                 printed.push(command.to_owned());
             }

@@ -5,11 +5,11 @@
 use std::cmp::Reverse;
 
 use runner_core::cluster::{Alarm, AlarmKind, quorum};
+use runner_core::code::Code;
 use runner_core::diagnosis::{Fact, Presence, USUAL_BUMP, choose_bump_above};
 use runner_core::pipeline::Failure;
-use runner_core::refusal::Code;
-use runner_core::runner;
 use runner_core::text::quote_for_shell;
+use runner_core::{message, runner};
 
 use crate::Request;
 use crate::advice::{STOP_OTHERS_HINT, join_labels};
@@ -158,11 +158,11 @@ impl<'a> Case<'a> {
             code,
             format!("{} ({urls}) has a quorum: a recovery would make a second cluster", working.label()),
         )
-        .hint(format!(
+        .hint(message!(
             "{} shows that cluster; to give it a voter for a lost one, use {} \
                      on a new node",
-            runner!("status --endpoints {endpoints}"),
-            runner!("replace MEMBER").elsewhere()
+            runner!(Status, "--endpoints", endpoints),
+            runner!(Replace, "MEMBER").on_new_node()
         ));
         let unrelated = self.list_others().filter(|other| !other.is_listed && other.presence.has_quorum() != Fact::No);
         let flags = format_ignore_flags(unrelated);
@@ -176,7 +176,7 @@ impl<'a> Case<'a> {
                 .hint("to make a separate copy of that cluster, stop none of its members, and restore a new snapshot of it");
         }
         if is_other_cluster {
-            failure.message.push_str(&format!(
+            failure.message.push(format!(
                 "; that cluster does not have this node's member, and its data is at {}, while this node's is at {}",
                 working.position, own.position
             ));
@@ -190,12 +190,12 @@ impl<'a> Case<'a> {
                     working.label(),
                     flag.unwrap_or_default()
                 ))
-                .hint(format!(
-                    "if the cluster was recovered there, run {}, and join again", runner!("leave --after-recovery --endpoints {endpoints}")));
+                .hint(message!(
+                    "if the cluster was recovered there, run {}, and join again", runner!(Leave, "--after-recovery", "--endpoints", endpoints)));
         } else if self.request.snapshot.is_some() {
             // If only this node's member is broken, replacing it loses no write, and so comes first.
             let position = if own_works { 0 } else { failure.hints.len() };
-            failure.hints.insert(position, STOP_OTHERS_HINT.to_owned());
+            failure.hints.insert(position, STOP_OTHERS_HINT.into());
         }
         if working.is_listed || is_own_source {
             return Err(failure);
@@ -226,14 +226,12 @@ impl<'a> Case<'a> {
         );
         let failure = match (situation.is_running, &request.snapshot) {
             (_, Some(_)) => failure.hint(STOP_OTHERS_HINT),
-            (false, None) => failure.hint(format!("{} starts this node's member", runner!("start"))).hint(format!(
+            (false, None) => failure.hint(message!("{} starts this node's member", runner!(Start))).hint(message!(
                 "if that member cannot start, run {} on the node of a member that runs",
-                runner!("status").elsewhere()
+                runner!(Status).elsewhere()
             )),
-            (true, None) => failure.hint(format!(
-                "{} says why they have no leader; check their peer ports and certificates",
-                runner!("status")
-            )),
+            (true, None) => failure
+                .hint(message!("{} says why they have no leader; check their peer ports and certificates", runner!(Status))),
         };
         Err(match unaskable.is_empty() {
             true => failure,
@@ -255,7 +253,7 @@ impl<'a> Case<'a> {
                 Code::SurvivorIsCorrupt,
                 format!("the data of {} is corrupt, says an alarm", own.label()),
             )
-            .hint(format!("recover on another survivor, or here with {}", runner!("recover --snapshot FILE"))));
+            .hint(message!("recover on another survivor, or here with {}", runner!(Recover, "--snapshot", "FILE"))));
         }
         // etcd would remove the last voter, and stop.
         if own.member.learner {
@@ -282,9 +280,9 @@ impl<'a> Case<'a> {
             Code::MemberUnaskable,
             format!("{reasons}: a recovery might make a second cluster, or lose writes"),
         )
-        .hint(format!(
+        .hint(message!(
             "run {} on the node of {names}: it shows whether that member works, and how new its data is",
-            runner!("status").elsewhere()
+            runner!(Status).elsewhere()
         ))
         .hint(format!("only if it does not work, and its data may be lost: add {flags}"));
         Some(if may_be_copy { problem.hint(COPY_HINT) } else { problem })
@@ -301,10 +299,10 @@ impl<'a> Case<'a> {
         };
         let way = match situation.is_own(newest) {
             true if newest.presence.has_quorum() == Fact::Yes => {
-                format!("leave the cluster as it is, or save them with {}", runner!("snapshot"))
+                message!("leave the cluster as it is, or save them with {}", runner!(Snapshot))
             }
-            true => format!("run {} without --snapshot", runner!("recover")),
-            false => format!("run {} on {}", runner!("recover").elsewhere(), describe_node(newest)),
+            true => message!("run {} without --snapshot", runner!(Recover)),
+            false => message!("run {} on {}", runner!(Recover).elsewhere(), describe_node(newest)),
         };
         let (its, ours) = (newest.position, situation.source.position);
         if let Some(origin) = situation.find_origin(newest) {
@@ -315,14 +313,14 @@ impl<'a> Case<'a> {
             );
             let problem = Failure::refusal(Code::SnapshotLacksWrites, text)
                 .hint("to give them up, and keep all that was written since that recovery, add --ignore-newer")
-                .hint(format!("to keep them, and give up all that was written since, {way}"));
+                .hint(message!("to keep them, and give up all that was written since, {}", way));
             return Some(problem);
         }
         let problem = Failure::refusal(
             Code::NewerDataElsewhere,
             format!("{} has newer data: up to {its}, and {source} up to {ours}", newest.label()),
         )
-        .hint(format!("to keep those writes, {way}"))
+        .hint(message!("to keep those writes, {}", way))
         .hint("to give them up, add --ignore-newer");
         Some(problem)
     }
@@ -347,9 +345,9 @@ impl<'a> Case<'a> {
             Code::DataNotComparable,
             format!("{source} has data up to {ours}, and {names} may have more, which cannot be read from here"),
         )
-        .hint(format!(
+        .hint(message!(
             "run {} on the node of {names}: it shows how far that node's data reaches",
-            runner!("status").elsewhere()
+            runner!(Status).elsewhere()
         ))
         .hint(format!(
             "{choice} on the node with the highest revision, and on no other: add --survivor NAME, with its member's name"
@@ -375,7 +373,7 @@ impl<'a> Case<'a> {
             Code::SurvivorHasPrecedence,
             format!("{} has the same data as this node, and is the one to recover", winner.label()),
         )
-        .hint(format!("run {} on {}", runner!("recover").elsewhere(), describe_node(winner)))
+        .hint(message!("run {} on {}", runner!(Recover).elsewhere(), describe_node(winner)))
         .hint(format!("only if nobody recovers there: add --survivor {}", quote_for_shell(&situation.own.member.name)));
         Some(problem)
     }

@@ -6,15 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use runner_core::Problem;
 use runner_core::cluster::Cluster as _;
 use runner_core::diagnosis::{Fence, Position};
 use runner_core::history::HistoryEntry;
 use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Running};
-use runner_core::runner;
 use runner_core::serving::{AtRefusal, wait_until_serving};
+use runner_core::{Problem, message, runner};
 use runner_database::stored::Recoveries;
-use runner_database::{ContentsError, contents, stored};
 use runner_etcd::EtcdCluster;
 use runner_etcd::claim::Claim;
 use runner_launch::Installation;
@@ -24,7 +22,7 @@ use tokio::sync::Mutex;
 
 use crate::node::{Age, GivenPrograms, Node, StoredData};
 use crate::{Request, Snapshot};
-use runner_database::read_last_renewal;
+use runner_database::{ContentsError, contents, read_last_renewal, stored};
 
 pub(crate) struct InstalledNode {
     installation: Installation,
@@ -47,7 +45,7 @@ impl InstalledNode {
         if !needs_only_bump {
             return Err(problem);
         }
-        let text = format!("cannot raise the revision, so clients that watch would miss writes: {}", problem.message);
+        let text = message!("cannot raise the revision, so clients that watch would miss writes: {}", problem.message);
         Err(Problem { message: text, hints: problem.hints }
             .hint("to recover without etcdutl, add --bump-revision=0, and restart all clients afterwards"))
     }
@@ -117,7 +115,7 @@ impl Node for InstalledNode {
     fn read_snapshot(&self, snapshot: &Snapshot) -> Result<Option<StoredData>, Problem> {
         let data = read_database(&snapshot.path).map_err(|problem| {
             problem
-                .hint(format!("give a file that {} or `etcdctl snapshot save` has written", runner!("snapshot").mentioned()))
+                .hint(message!("give a file that {} or `etcdctl snapshot save` has written", runner!(Snapshot).mentioned()))
         })?;
         snapshot.check_unchanged()?;
         Ok((!snapshot.is_at(&self.database_path())).then_some(data))

@@ -11,9 +11,7 @@ use runner_core::diagnosis::{Origin, Separation, USUAL_BUMP};
 use runner_core::lockable_file::LockableFile;
 use runner_core::owned::ours;
 use runner_core::pipeline::{Failure, Identity, Outcome, RunPlan};
-use runner_core::runner;
-use runner_core::whole_file;
-use runner_core::{clock, user_file};
+use runner_core::{clock, message, runner, user_file, whole_file};
 use runner_launch::recovery::Programs;
 use rustix::fs::FileType;
 use serde::{Deserialize, Serialize};
@@ -228,9 +226,9 @@ impl Recovery {
         let failure = Failure::bad_input(format!("a recovery of {} is unfinished on this node", self.plan.name));
         match self.phase {
             Phase::Preparing => {
-                failure.hint(format!("{} finishes it, and {} undoes it", runner!("resume"), runner!("rollback")))
+                failure.hint(message!("{} finishes it, and {} undoes it", runner!(Resume), runner!(Rollback)))
             }
-            _ => failure.hint(format!("{} finishes it", runner!("resume"))),
+            _ => failure.hint(message!("{} finishes it", runner!(Resume))),
         }
     }
 }

@@ -5,13 +5,14 @@
 
 use futures::future::{join, join_all};
 use runner_core::cluster::{Member, MemberList};
+use runner_core::code::Code;
 use runner_core::diagnosis::{
     Command, Encounter, OriginsError, RecoveryClient, Relation, Survey, Verdict, Witness, decide, relate,
 };
+use runner_core::message::Message;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::Code;
-use runner_core::runner;
 use runner_core::text::quote_for_shell;
+use runner_core::{message, runner};
 
 use crate::StoredMember;
 
@@ -24,7 +25,7 @@ impl StoredMember<'_> {
     /// The members whose names or ids are `ignored` are not asked.
     ///
     /// Silence passes: after a power cut of all nodes, nobody answers before the members have started.
-    pub async fn check_start(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> Result<Vec<String>, Failure> {
+    pub async fn check_start(&self, cluster: &dyn RecoveryClient, ignored: &[String]) -> Result<Vec<Message>, Failure> {
         let former = self.recoveries.iter().flat_map(|recovery| &recovery.former_members).chain(&self.left_behind);
         let others = self.members.iter().chain(former.filter(|former| !self.has_node_of(former)));
         let others: Vec<_> =
@@ -37,13 +38,13 @@ impl StoredMember<'_> {
         let silent = others.iter().filter(|other| !self.has_node_of(other) && survey.find_witness(other).is_none());
         survey.ask(cluster, silent.flat_map(|other| &other.client_urls).collect(), Vec::new()).await;
 
-        let mut warnings = Vec::from_iter(self.check_is_remembered(cluster, &mut survey, ignored).await?);
+        let mut warnings = Vec::from_iter(self.check_is_remembered(cluster, &mut survey, ignored).await?.map(Message::from));
 
         for (other, open_port) in others.into_iter().zip(open_ports) {
             let Some(witness) = other.peer_urls.iter().find_map(|url| survey.get(url)).or(survey.find_witness(other)) else {
                 let error = open_port.and_then(|url| survey.find_error(url));
                 let text = format!("not checked whether the node of {} runs another cluster", other.label());
-                warnings.extend(error.map(|error| format!("{text}: {error}")));
+                warnings.extend(error.map(|error| message!("{text}: {error}")));
                 continue;
             };
             // An old database lacks names, so the operator knows only the name in the answer.
@@ -84,7 +85,7 @@ impl StoredMember<'_> {
         url: &str,
         encounter: &Encounter,
         ignored: &[String],
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<Option<Message>, Failure> {
         let (name, list) = (&self.plan.name, &encounter.list);
         // An old database lacks the names of members that have started.
         let label = list.get(other.id).filter(|_| !other.started()).unwrap_or(other).label();
@@ -94,24 +95,24 @@ impl StoredMember<'_> {
             (Verdict::Own, _) => return Ok(None),
             (Verdict::Minority, _) => {
                 let text = format!("the node of {label} runs a member of another cluster, which has no majority");
-                return Ok(Some(format!("{text}; start no more of that cluster's members, and run {}", runner!("status"))));
+                return Ok(Some(message!("{text}; start no more of that cluster's members, and run {}", runner!(Status))));
             }
             (Verdict::Unconfirmed, _) => {
                 let text =
                     format!("{label} does not list {name}: either its list is outdated, or {name} is no member any more");
-                return Ok(Some(format!("{text}; run {} before you start another member", runner!("status"))));
+                return Ok(Some(message!("{text}; run {} before you start another member", runner!(Status))));
             }
             (Verdict::Refuse(Code::UpgradeNeeded), Some(OriginsError::Later(key))) => {
                 let mut refusal = key.refuse();
                 refusal.message =
-                    format!("{name} was not started: the cluster at {place} does not list this member, and {key}");
+                    message!("{name} was not started: the cluster at {place} does not list this member, and {key}");
                 return Err(refusal);
             }
             (Verdict::Refuse(code @ Code::ClusterWithoutMember), _) => {
                 return Err(self
                     .refuse(code, &format!("the cluster at {place} works without this member"))
-                    .hint(format!("if this member was removed or replaced, clean this node with {}", runner!("leave")))
-                    .hint(format!(
+                    .hint(message!("if this member was removed or replaced, clean this node with {}", runner!(Leave)))
+                    .hint(message!(
                         "if that cluster was restored by hand, {}",
                         self.describe_next_step(list, endpoint, code)
                     )));
@@ -139,22 +140,22 @@ impl StoredMember<'_> {
                 "if the two clusters are meant for different clients, stop neither; keep a copy in a separate network",
             );
         }
-        refusal = refusal.hint(format!("if that cluster's data counts, {}", self.describe_next_step(list, endpoint, code)));
+        refusal = refusal.hint(message!("if that cluster's data counts, {}", self.describe_next_step(list, endpoint, code)));
         refusal = refusal.hint(match code == Code::RecoveredWithoutMember {
-            true => format!("if this node has newer writes, {} shows them, and the way back to them", runner!("status")),
+            true => message!("if this node has newer writes, {} shows them, and the way back to them", runner!(Status)),
             false => {
                 "only if this node's data counts more than all in that cluster: first stop etcd on that cluster's nodes \
                       permanently, and move their data aside"
-                    .to_owned()
+                    .into()
             }
         });
         let relation = relate(&encounter.ours, &encounter.theirs);
         if let (Code::RecoveredWithoutMember, Relation::Descendant(origin)) = (code, relation) {
-            refusal = refusal.hint(format!(
+            refusal = refusal.hint(message!(
                 "only if that recovery was a mistake, and you give up its writes: run {} on each node of that cluster, and then {} \
                  on each old node",
-                runner!("leave --give-up-recovery={}", quote_for_shell(&origin.run)).elsewhere(),
-                runner!("start --unfence")
+                runner!(Leave, format!("--give-up-recovery={}", quote_for_shell(&origin.run))).elsewhere(),
+                runner!(Start, "--unfence")
             ));
         }
         let has_no_record = matches!(relation, Relation::SharesNode | Relation::Unrelated | Relation::Unknown);
@@ -164,9 +165,9 @@ impl StoredMember<'_> {
                 "runner cannot rule out that both clusters come from the same data, because replaced or restored members \
                  have new ids; find out which clients use that cluster",
             );
-            refusal = refusal.hint(format!(
+            refusal = refusal.hint(message!(
                 "only if that address now belongs to an unrelated cluster with other clients, run {}, where NAME is {}",
-                runner!("start --ignore-member NAME{flags}"),
+                runner!(Start, "--ignore-member", "NAME").with_arguments(flags),
                 other.argument()
             ));
         }
@@ -192,16 +193,19 @@ impl StoredMember<'_> {
     }
 
     /// Names a command that compares the two clusters before this node's data is given up.
-    fn describe_next_step(&self, list: &MemberList, endpoint: Option<&str>, code: Code) -> String {
+    fn describe_next_step(&self, list: &MemberList, endpoint: Option<&str>, code: Code) -> Message {
         match (list.using_peer_url(&self.plan.peer_urls), endpoint) {
             (None, Some(url)) if code == Code::RecoveredWithoutMember => {
-                format!("clean this node for a new join with {}", runner!("leave --endpoints={}", quote_for_shell(url)))
+                message!(
+                    "clean this node for a new join with {}",
+                    runner!(Leave, format!("--endpoints={}", quote_for_shell(url)))
+                )
             }
-            (None, Some(url)) => format!(
+            (None, Some(url)) => message!(
                 "clean this node for a new join with {}",
-                runner!("leave --after-recovery --endpoints={}", quote_for_shell(url))
+                runner!(Leave, "--after-recovery", format!("--endpoints={}", quote_for_shell(url)))
             ),
-            _ => format!("run {} to compare the two before you clean this node", runner!("status")),
+            _ => message!("run {} to compare the two before you clean this node", runner!(Status)),
         }
     }
 
@@ -222,8 +226,8 @@ async fn find_open_port<'a>(cluster: &dyn RecoveryClient, member: &'a Member) ->
     urls.iter().zip(answers).find_map(|(url, is_open)| is_open.then_some(url))
 }
 
-fn format_ignored(ignored: &[String]) -> String {
-    Vec::from_iter(ignored.iter().map(|name| format!(" --ignore-member={}", quote_for_shell(name)))).concat()
+fn format_ignored(ignored: &[String]) -> Vec<String> {
+    ignored.iter().map(|name| format!("--ignore-member={}", quote_for_shell(name))).collect()
 }
 
 pub(crate) fn is_among(member: &Member, names_or_ids: &[String]) -> bool {

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use runner_core::Problem;
 use runner_core::cluster::Member;
 use runner_core::diagnosis::{Fence, Origin, Presence, Separation};
 use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
@@ -12,10 +11,9 @@ use runner_core::terms::Step;
 use crate::advice::suggest_own_database;
 use crate::decision::{Case, refuse_rival};
 use crate::node::StoredData;
-use crate::separation;
 use crate::situation::{Inquiry, Situation};
-use crate::{Clues, Host, LocalMember, Recovery, RecoveryJournal};
-use runner_core::runner;
+use crate::{Clues, Host, LocalMember, Recovery, RecoveryJournal, separation};
+use runner_core::{Problem, message, runner};
 
 /// One attempt to prepare a recovery's data.
 pub(crate) struct Preparation<'a> {
@@ -74,7 +72,7 @@ impl Preparation<'_> {
         let local = self.local;
         for url in &local.plan.peer_urls {
             if let Err(problem) = local.node.hold_peer_port(url).await {
-                self.host.warn(&format!("other nodes cannot see this recovery, so start none there: {problem}"));
+                self.host.warn(&message!("other nodes cannot see this recovery, so start none there: {}", problem.message));
             }
         }
         let mut asked = Vec::new();
@@ -195,7 +193,7 @@ impl Preparation<'_> {
                 |failure| if failure.outcome == Outcome::BadInput { failure } else { self.offer_own_database(failure) },
             )?;
         if discarded > 0 {
-            self.host.warn(&format!(
+            self.host.warn(&message!(
                 "etcd has discarded the last {discarded} entries of the log, because this member had not heard that they were \
                  committed: clients may have been told that such writes had succeeded"
             ));
@@ -206,9 +204,9 @@ impl Preparation<'_> {
     fn offer_own_database(&self, mut failure: Failure) -> Failure {
         if self.recovery.request.snapshot.is_none() {
             failure.hints.push(suggest_own_database(self.local));
-            failure.hints.push(format!(
+            failure.hints.push(message!(
                 "if you have a backup, it may be newer: {} shows its revision",
-                runner!("recover --snapshot FILE --ignore-newer --dry-run")
+                runner!(Recover, "--snapshot", "FILE", "--ignore-newer", "--dry-run")
             ));
         }
         failure

@@ -1,9 +1,10 @@
 //! All checks before a recovery, and what the operator is asked.
 
 use runner_core::cluster::Member;
+use runner_core::code::Code;
 use runner_core::diagnosis::Separation;
+use runner_core::message::Message;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::Code;
 use runner_core::text::one_line;
 use runner_core::{Problem, clock};
 use runner_database::stored::Recoveries;
@@ -23,7 +24,7 @@ pub struct Proposal {
     /// What is unusual about it.
     pub warnings: Vec<String>,
     /// The lines that say what would be lost, and what to do first.
-    pub summary: Vec<String>,
+    pub summary: Vec<Message>,
     situation: Situation,
     separation: Separation,
     request: Request,

@@ -3,7 +3,8 @@
 use runner_core::cluster::quorum;
 use runner_core::diagnosis::{Presence, Separation};
 use runner_core::human::count_noun;
-use runner_core::{clock, runner};
+use runner_core::message::Message;
+use runner_core::{clock, message, runner};
 
 use crate::Request;
 use crate::advice::{join_labels, name_alarm};
@@ -26,7 +27,7 @@ pub(crate) struct Question<'a> {
 
 impl Question<'_> {
     /// Returns the lines above the question.
-    pub(crate) fn summarize(&self) -> Vec<String> {
+    pub(crate) fn summarize(&self) -> Vec<Message> {
         let (situation, name) = (self.situation, self.situation.own.label());
         let (title, lost) = match (&self.request.snapshot, situation.is_from_file) {
             (Some(snapshot), true) => {
@@ -40,7 +41,7 @@ impl Question<'_> {
             }
             (None, _) => (format!("Recover etcd from {name}"), "the writes that this member has not received".to_owned()),
         };
-        let mut lines = vec![
+        let lines = [
             title,
             format!("  Data:    {}", self.describe_data()),
             format!("  Lost:    {lost}"),
@@ -48,8 +49,7 @@ impl Question<'_> {
             format!("  Fence:   {}", self.describe_fence()),
             "  Kept:    the old data, which is moved aside".to_owned(),
         ];
-        lines.extend(self.advise());
-        lines
+        lines.into_iter().map(Message::from).chain(self.advise()).collect()
     }
 
     /// Returns what is unusual about this recovery.
@@ -151,25 +151,25 @@ impl Question<'_> {
     }
 
     /// Returns what to do first, and when to answer no.
-    fn advise(&self) -> Vec<String> {
+    fn advise(&self) -> Vec<Message> {
         let situation = self.situation;
         let is_voter = |other: &&Survivor| !other.member.peer_urls.is_empty() && other.member.voter();
         let voters: Vec<_> = self.list_removed().into_iter().filter(is_voter).collect();
         let has_silent_voter = voters.iter().any(|voter| !voter.is_alive());
         let needed = quorum(situation.list_all().filter(is_voter).filter(|voter| voter.is_listed).count());
 
-        let mut lines = Vec::new();
+        let mut lines: Vec<Message> = Vec::new();
         if has_silent_voter && voters.len() >= needed {
-            lines.push("Keep etcd off on the removed nodes, or you risk a split brain.".to_owned());
+            lines.push("Keep etcd off on the removed nodes, or you risk a split brain.".into());
         }
         if self.separation.is_copy {
-            lines.push("Give this copy no client of the snapshot's cluster, which goes on working.".to_owned());
+            lines.push("Give this copy no client of the snapshot's cluster, which goes on working.".into());
         } else if situation.is_from_file {
-            lines.push("If this is a drill, and that cluster must go on, answer no, and add --copy.".to_owned());
+            lines.push("If this is a drill, and that cluster must go on, answer no, and add --copy.".into());
         } else if has_silent_voter {
-            lines.push("If one of them still has its data, answer no, and start it.".to_owned());
+            lines.push("If one of them still has its data, answer no, and start it.".into());
         } else if voters.is_empty() && !situation.is_running && self.request.snapshot.is_none() {
-            lines.push(format!("If this member can still start, answer no, and run {}.", runner!("start")));
+            lines.push(message!("If this member can still start, answer no, and run {}.", runner!(Start)));
         }
         lines
     }

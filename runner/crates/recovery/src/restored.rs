@@ -3,13 +3,14 @@
 
 use futures::future::join_all;
 use runner_core::cluster::{Member, MemberList};
+use runner_core::code::Code;
 use runner_core::diagnosis::{
     Command, Comparison, Encounter, Fact, Lineage, OldMembers, OriginsError, RecoveryClient, Relation, Verdict, decide,
     relate, suggest_recovery_above,
 };
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Identity, RunPlan};
-use runner_core::refusal::Code;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
 
@@ -45,8 +46,10 @@ pub async fn check_restored(
 ) -> Result<RestoredData, Failure> {
     let (path, staging) = (installation.get_launcher().data_dir_name(), Staging::of(installation));
     let identity = staging.inspect_live().map_err(Failure::bad_input)?.identify().ok_or_else(|| {
-        Failure::bad_input(format!("{path} holds no member's data"))
-            .hint(format!("restore the snapshot into that directory, or let {} do it", runner!("recover --snapshot FILE")))
+        Failure::bad_input(format!("{path} holds no member's data")).hint(message!(
+            "restore the snapshot into that directory, or let {} do it",
+            runner!(Recover, "--snapshot", "FILE")
+        ))
     })?;
     let members = read_database(&staging.live_database()).map_err(Failure::bad_input)?.members;
     let list = MemberList { cluster_id: identity.cluster_id, members };
@@ -71,7 +74,7 @@ pub async fn check_superseded(
 ) -> Result<Option<String>, Failure> {
     if endpoints.is_empty() {
         return Err(Failure::bad_input("--after-recovery needs the client URL of the recovered member")
-            .hint(format!("pass the --endpoints that {} has printed", runner!("recover").mentioned())));
+            .hint(message!("pass the --endpoints that {} has printed", runner!(Recover).mentioned())));
     }
     let (ours, mut sides) = (member.describe(), None);
     for endpoint in endpoints {
@@ -123,7 +126,7 @@ pub async fn check_is_given_up(
     member: &StoredMember<'_>,
     run: &str,
     warn: impl Fn(&str),
-) -> Result<String, Failure> {
+) -> Result<Message, Failure> {
     let (name, lineage) = (&member.plan.name, member.describe());
     if !lineage.has_come_through(run) {
         return Err(refusals::refuse_other_recovery(name, run));
@@ -138,11 +141,11 @@ pub async fn check_is_given_up(
     let revision = member.holdings.as_ref().and_then(|holdings| holdings.position.revision);
     let recover =
         suggest_recovery_above(lineage.find_highest_start().max(revision.unwrap_or_default()), lineage.list_members());
-    Ok(format!(
+    Ok(message!(
         "when all nodes of this cluster have left, run {} on the old node with the highest revision; only if no client has used \
          this cluster, you can instead run {} on each old node",
         recover.elsewhere(),
-        runner!("start --unfence").elsewhere()
+        runner!(Start, "--unfence").elsewhere()
     ))
 }
 

@@ -7,9 +7,10 @@ use std::path::Path;
 
 use runner_core::cluster::ClusterError;
 use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry};
+use runner_core::message::Message;
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::requirement::{PolicyId, Requirement};
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_database::stored;
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
@@ -26,7 +27,7 @@ struct OldData {
 }
 
 /// Gives the recovered cluster the policies of its newer old data. Returns what the operator must know of its policies.
-pub(crate) async fn settle(local: &LocalMember, recovery: &Recovery) -> Result<Vec<String>, ClusterError> {
+pub(crate) async fn settle(local: &LocalMember, recovery: &Recovery) -> Result<Vec<Message>, ClusterError> {
     let keys = local.cluster.read_policy_keys(local.endpoint()).await?;
     let is_restore = recovery.request.snapshot.is_some();
     let Some(old) = is_restore.then(|| read_old_data(recovery)).flatten() else {
@@ -46,13 +47,16 @@ pub(crate) async fn settle(local: &LocalMember, recovery: &Recovery) -> Result<V
 
     let cause = match write(local, &keys, &old.keys).await {
         Ok(true) => {
-            let command = runner!("policy get");
-            return Ok(vec![format!("the cluster keeps the policies that it had before the restore; {command} lists them")]);
+            let command = runner!(PolicyGet);
+            return Ok(vec![message!(
+                "the cluster keeps the policies that it had before the restore; {} lists them",
+                command
+            )]);
         }
         Ok(false) => "somebody has changed them meanwhile".to_owned(),
         Err(error) => error.to_string(),
     };
-    let mut warnings = vec![format!("cannot keep the policies from before the restore: {cause}")];
+    let mut warnings = vec![message!("cannot keep the policies from before the restore: {cause}")];
     warnings.extend(compare(&keys, true, Some(&old.keys)));
     Ok(warnings)
 }
@@ -77,14 +81,14 @@ async fn write(local: &LocalMember, restored: &PolicyKeys, kept: &PolicyKeys) ->
 }
 
 /// Returns the warnings about the policies in data that was restored by hand.
-pub fn describe_restored_policies(installation: &Installation) -> Vec<String> {
+pub fn describe_restored_policies(installation: &Installation) -> Vec<Message> {
     match read_keys(&Staging::of(installation).live_database()) {
         Some(keys) => compare(&keys, true, None),
-        None => vec![format!("cannot read which policies the restored data has; {} shows that", runner!("status"))],
+        None => vec![message!("cannot read which policies the restored data has; {} shows that", runner!(Status))],
     }
 }
 
-fn compare(keys: &PolicyKeys, is_restore: bool, before: Option<&PolicyKeys>) -> Vec<String> {
+fn compare(keys: &PolicyKeys, is_restore: bool, before: Option<&PolicyKeys>) -> Vec<Message> {
     // Most clusters never have a policy.
     if !keys.has_policy() && !before.is_some_and(PolicyKeys::has_policy) {
         return Vec::new();
@@ -92,38 +96,43 @@ fn compare(keys: &PolicyKeys, is_restore: bool, before: Option<&PolicyKeys>) -> 
     let before = before.map(PolicyKeys::list_stored_ids);
     let since = if is_restore { "since this snapshot" } else { "while this member was behind" };
     let data = if is_restore { "the restored data" } else { "the survivor's data" };
-    let (require, apply) = (runner!("policy require FILE"), runner!("policy apply FILE"));
+    let (require, apply) = (runner!(PolicyRequire, "FILE"), runner!(PolicyApply, "FILE"));
     let restored = keys.list_stored_ids();
     let mut warnings = vec![match keys.read_requirement() {
-        Ok(Some(Requirement { later_key: Some(key), .. })) => format!("before a node joins, note that {key}"),
-        Ok(Some(requirement)) => format!(
+        Ok(Some(Requirement { later_key: Some(key), .. })) => message!("before a node joins, note that {key}"),
+        Ok(Some(requirement)) => message!(
             "{data} requires {requirement}, so the nodes that join need that policy; if the cluster has \
-             required another version {since}, repeat {require} before a node joins"
+             required another version {since}, repeat {} before a node joins",
+            require
         ),
-        Ok(None) if restored.is_empty() => format!(
-            "{data} requires no policy, and stores none; if the cluster has got one {since}, repeat {apply} or {require}"
+        Ok(None) if restored.is_empty() => message!(
+            "{data} requires no policy, and stores none; if the cluster has got one {since}, repeat {} or {}",
+            apply,
+            require
         ),
         Ok(None) => {
-            format!("{data} requires no policy file; if the cluster has required one {since}, repeat {require}")
+            message!("{data} requires no policy file; if the cluster has required one {since}, repeat {}", require)
         }
-        Err(refusal) => format!("cannot read whether {data} requires a policy: {}", refusal.message),
+        Err(refusal) => message!("cannot read whether {data} requires a policy: {}", refusal.message),
     }];
 
     warnings.extend(restored.iter().map(|policy| match &before {
         Some(before) if !before.contains(policy) => {
-            format!("the restore has brought back the policy {policy}, which this node's old data does not have")
+            message!("the restore has brought back the policy {policy}, which this node's old data does not have")
         }
-        _ => format!("{data} stores the policy {policy}; if the cluster has got another version {since}, repeat {apply}"),
+        _ => message!("{data} stores the policy {policy}; if the cluster has got another version {since}, repeat {}", apply),
     }));
     if is_restore && keys.has_policy() && before.is_none() {
-        warnings.push(format!(
+        warnings.push(message!(
             "runner has no readable old data, so it cannot tell whether the restore has lost a policy; \
-             if the cluster has got a further one {since}, repeat {apply}"
+             if the cluster has got a further one {since}, repeat {}",
+            apply
         ));
     }
     let lost = before.iter().flatten().filter(|policy| !restored.contains(policy));
-    warnings
-        .extend(lost.map(|policy| format!("the restore has lost the policy {policy}: repeat {apply} before a node joins")));
+    warnings.extend(
+        lost.map(|policy| message!("the restore has lost the policy {policy}: repeat {} before a node joins", apply)),
+    );
     warnings
 }
 

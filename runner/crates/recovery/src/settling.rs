@@ -4,7 +4,7 @@ use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Member, MemberId, Rea
 use runner_core::diagnosis::Origin;
 use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, Members, Scope};
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::{etcdctl, runner};
+use runner_core::{etcdctl, message, runner};
 
 use crate::advice::name_alarm;
 use crate::{Host, LocalMember, Recovery, restored_policies};
@@ -27,16 +27,16 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
     let status = read_status().await?;
     for alarm in status.alarms().into_iter().filter(|alarm| ![status.member_id, MemberId(0)].contains(&alarm.member)) {
         match cluster.disarm(endpoint, alarm).await {
-            Ok(()) => host.warn(&format!("disarmed {} of the old cluster", describe(recovery, alarm))),
-            Err(error) => host.warn(&format!("cannot disarm {}: {error}", describe(recovery, alarm))),
+            Ok(()) => host.warn(&message!("disarmed {} of the old cluster", describe(recovery, alarm))),
+            Err(error) => host.warn(&message!("cannot disarm {}: {error}", describe(recovery, alarm))),
         }
     }
 
     match restored_policies::settle(local, recovery).await {
         Ok(warnings) => warnings.iter().for_each(|text| host.warn(text)),
-        Err(error) => host.warn(&format!(
+        Err(error) => host.warn(&message!(
             "cannot read which policies the recovered cluster has: {error}; {} shows that",
-            runner!("status")
+            runner!(Status)
         )),
     }
 
@@ -52,7 +52,7 @@ pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -
     }
     match written {
         Err(error) if error.reason == Reason::PermissionDenied => {
-            host.warn(&format!(
+            host.warn(&message!(
                 "this user may not write, so old nodes will not find out what the new cluster has of their data: {error}"
             ));
             Ok(None)
@@ -90,7 +90,7 @@ async fn write_origin(
     };
     if let Err(error) = write_both.await {
         cluster.write_origin(endpoint, origin, None).await?;
-        host.warn(&format!("the cluster's history may lack this recovery: {error}"));
+        host.warn(&message!("the cluster's history may lack this recovery: {error}"));
     }
     Ok(())
 }
@@ -102,18 +102,17 @@ fn describe(recovery: &Recovery, alarm: Alarm) -> String {
 fn explain_alarm(recovery: &Recovery, kind: AlarmKind) -> Failure {
     let (name, hint) = match kind {
         AlarmKind::Nospace => ("NOSPACE", advice(Reason::NoSpace).unwrap_or_default()),
-        AlarmKind::Corrupt => (
-            "CORRUPT",
-            format!("if you trust this data, run {}; otherwise recover from a snapshot", etcdctl!("alarm disarm")),
-        ),
+        AlarmKind::Corrupt => {
+            ("CORRUPT", message!("if you trust this data, run {}; otherwise recover from a snapshot", etcdctl!(AlarmDisarm)))
+        }
         AlarmKind::Unknown => {
-            ("of an unknown kind", "see `etcdctl alarm list`, and disarm the alarm once its cause is gone".to_owned())
+            ("of an unknown kind", "see `etcdctl alarm list`, and disarm the alarm once its cause is gone".into())
         }
     };
     let text = format!("{} is recovered, but refuses writes: an alarm {name} is raised", recovery.plan.name);
     Failure::new(Outcome::Stuck, text)
         .hint(hint)
-        .hint(format!("then run {} without --snapshot, which only tries a write", runner!("recover").mentioned()))
+        .hint(message!("then run {} without --snapshot, which only tries a write", runner!(Recover).mentioned()))
 }
 
 /// Removes the learners that etcd keeps when it is forced before 3.5.25 and 3.6.6 (etcd#20896).
@@ -123,10 +122,10 @@ async fn remove_former_learners(local: &LocalMember, recovery: &Recovery, host: 
     let is_former = |member: &&Member| recovery.former_members.iter().any(|former| former.id == member.id);
     for learner in listed.iter().filter(|member| member.learner).filter(is_former) {
         match local.cluster.remove(local.endpoint(), learner.id).await {
-            Err(error) if error.reason != Reason::MemberNotFound => host.warn(&format!(
+            Err(error) if error.reason != Reason::MemberNotFound => host.warn(&message!(
                 "the learner {} is still listed ({error}): run {}",
                 learner.label(),
-                runner!("remove {}", learner.id)
+                runner!(Remove, learner.id)
             )),
             _ => {}
         }

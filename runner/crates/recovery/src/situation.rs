@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use futures::future::{join, join_all};
-use runner_core::Problem;
 use runner_core::cluster::{Alarm, Member, MemberId, MemberList, MemberStatus};
+use runner_core::code::Code;
 use runner_core::diagnosis::{Fact, Lineage, Origin, Position, Presence, Relation, Survey, make_entry, relate};
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Identity};
-use runner_core::refusal::Code;
-use runner_core::runner;
 use runner_core::text::quote_for_shell;
+use runner_core::{Problem, message, runner};
 use runner_database::stored::Recoveries;
 use tokio::time::{Instant, sleep};
 
@@ -49,7 +49,7 @@ pub(crate) struct Situation {
     /// Whether the launcher says that this node's member runs.
     pub(crate) is_running: bool,
     /// The hint that recovers from this node's database alone.
-    pub(crate) own_database_hint: String,
+    pub(crate) own_database_hint: Message,
 }
 
 /// A member of the old cluster, alive or not.
@@ -384,10 +384,11 @@ fn refuse_incomplete(path: &str) -> Failure {
     refuse_unusable(format!("{path} does not hold a member's whole data"))
 }
 
-fn refuse_unusable(reason: String) -> Failure {
+fn refuse_unusable(reason: impl Into<Message>) -> Failure {
+    let reason = reason.into();
     Failure::refusal(Code::SurvivorDataUnusable, reason)
         .hint("if a disk of this node is not mounted, mount it")
-        .hint(format!("otherwise recover on another survivor, or here with {}", runner!("recover --snapshot FILE")))
+        .hint(message!("otherwise recover on another survivor, or here with {}", runner!(Recover, "--snapshot", "FILE")))
 }
 
 fn refuse_unlisted(path: &str, id: MemberId, peer_urls: &[String]) -> Failure {
@@ -395,17 +396,19 @@ fn refuse_unlisted(path: &str, id: MemberId, peer_urls: &[String]) -> Failure {
         Code::SurvivorNotInItsData,
         format!("the data in {path} lists no member {id} at {}", peer_urls.join(", ")),
     )
-    .hint(format!("it was removed from its cluster, or had another address; if the cluster works, run {}", runner!("leave")))
+    .hint(message!("it was removed from its cluster, or had another address; if the cluster works, run {}", runner!(Leave)))
 }
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
     fn the_words_are_pinned() {
         let unlisted = refuse_unlisted("/data", MemberId(0xa1), &["http://m1:2380".to_owned()]);
-        insta::assert_snapshot!(format!("{}\n\n{unlisted}", refuse_incomplete("/data")), @r"
+        insta::assert_snapshot!(format!("{}\n\n{}", refuse_incomplete("/data").plain(), unlisted.plain()), @r"
         /data does not hold a member's whole data [survivor-data-unusable]
         hint: if a disk of this node is not mounted, mount it
         hint: otherwise recover on another survivor, or here with `runner recover --snapshot FILE`

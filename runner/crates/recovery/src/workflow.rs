@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{Fact, Presence};
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
-use runner_core::runner;
 use runner_core::terms::Step;
 use runner_core::text::quote_for_shell;
+use runner_core::{message, runner};
 use runner_launch::recovery::format_archive_time;
 
 use crate::decision::Case;
@@ -22,7 +23,7 @@ pub trait Host: Sync {
     fn begin_step(&self, step: Step, text: &str);
 
     /// Tells the operator of something that is left to do.
-    fn warn(&self, text: &str);
+    fn warn(&self, text: &Message);
 
     /// Makes this the member that later commands on this node work with. Can be repeated.
     fn record_member(&self, recovery: &Recovery, identity: Identity, members: MemberList) -> Result<(), Failure>;
@@ -70,9 +71,9 @@ pub async fn run(
     match interrupt.undo.run_until_cancelled(find_second_cluster(local, recovery)).await.flatten() {
         Some(other) => {
             Err(Failure::new(Outcome::Stuck, format!("there are two clusters now: {} works, too", other.label())).hint(
-                format!(
+                message!(
                     "keep all clients away from one of them; {} here says how to end either",
-                    runner!("status").without_endpoints()
+                    runner!(Status).without_endpoints()
                 ),
             ))
         }
@@ -90,7 +91,7 @@ pub async fn abandon(
     reopen_unless_exchanged(local, journal, recovery)?;
     if recovery.phase == Phase::Preparing {
         return Err(Failure::bad_input("this recovery can still be undone")
-            .hint(format!("run {} without --abandon", runner!("rollback"))));
+            .hint(message!("run {} without --abandon", runner!(Rollback))));
     }
     exchange(local, journal, recovery, host).await?;
     local.node.lift_hold().map_err(Failure::launch)?;
@@ -103,9 +104,9 @@ pub async fn roll_back(local: &LocalMember, journal: &RecoveryJournal, recovery:
     reopen_unless_exchanged(local, journal, recovery)?;
     if recovery.phase != Phase::Preparing {
         return Err(Failure::bad_input(format!("the recovery of {} can no longer be undone", recovery.plan.name)).hint(
-            format!(
+            message!(
                 "its new data may be in place and have clients: {} finishes it, and keeps the old data",
-                runner!("resume")
+                runner!(Resume)
             ),
         ));
     }
@@ -188,9 +189,9 @@ async fn start(
     host.begin_step(Step::Verify, "waiting until it serves, and writing an entry");
     local.node.wait_until_serving(local.endpoint(), timeout, interrupt).await.map_err(|failure| match failure.outcome {
         Outcome::TimedOut | Outcome::Interrupted => failure,
-        _ => failure.hint(format!(
+        _ => failure.hint(message!(
             "the same {} also continues the recovery, and takes other flags for the connection",
-            runner!("recover").mentioned()
+            runner!(Recover).mentioned()
         )),
     })?;
     settle(local, recovery, host).await
@@ -228,14 +229,14 @@ async fn check_none_works(local: &LocalMember, recovery: &Recovery) -> Result<()
         Outcome::Stuck,
         format!("{label} {state} by now: the recovered member would be a second cluster, and stays stopped"),
     )
-    .hint(format!(
+    .hint(message!(
         "to keep that cluster, run {} and then {}",
-        runner!("rollback --abandon"),
-        runner!("leave --after-recovery --endpoints {endpoints}")
+        runner!(Rollback, "--abandon"),
+        runner!(Leave, "--after-recovery", "--endpoints", endpoints)
     ))
-    .hint(format!(
+    .hint(message!(
         "to keep this node's data instead, stop etcd permanently on the nodes of that cluster, and run {}",
-        runner!("resume")
+        runner!(Resume)
     )))
 }
 
@@ -263,21 +264,21 @@ fn conclude_undo(mut failure: Failure, undone: Option<Result<(), Failure>>, reco
     match undone {
         Some(Ok(())) => {
             let state = if recovery.was_running { "is started again" } else { "is stopped as before" };
-            failure.message.push_str(&format!("; undone: {} has its old data, and {state}", recovery.plan.name));
+            failure.message.push(format!("; undone: {} has its old data, and {state}", recovery.plan.name));
             failure
         }
         Some(Err(undo)) => {
-            failure.hints.push(format!("the undo failed, too: {}", undo.message));
+            failure.hints.push(message!("the undo failed, too: {}", undo.message));
             failure.hints.extend(undo.problem.hints);
             failure
                 .with_outcome(Outcome::Stuck)
-                .hint(format!("the old data is in place: {} tries again", runner!("rollback")))
+                .hint(message!("the old data is in place: {} tries again", runner!(Rollback)))
         }
-        None => failure.hint(format!("{} finishes the recovery, and {} undoes it", runner!("resume"), runner!("rollback"))),
+        None => failure.hint(message!("{} finishes the recovery, and {} undoes it", runner!(Resume), runner!(Rollback))),
     }
 }
 
 fn mark_unfinished(failure: Failure) -> Failure {
     let outcome = if failure.outcome == Outcome::Interrupted { Outcome::Interrupted } else { Outcome::Stuck };
-    failure.with_outcome(outcome).hint(format!("the recovery is unfinished: {} continues it", runner!("resume")))
+    failure.with_outcome(outcome).hint(message!("the recovery is unfinished: {} continues it", runner!(Resume)))
 }

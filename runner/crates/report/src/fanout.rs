@@ -17,7 +17,7 @@ const LAST_WORDS: Duration = Duration::from_secs(2);
 
 /// Passes every event to each reader, in order.
 #[derive(Clone, Default)]
-pub struct Fanout(pub Vec<Arc<dyn EventSink>>);
+pub struct Fanout<Text = String>(pub Vec<Arc<dyn EventSink<Text>>>);
 
 /// Passes events to a reader on a thread of its own, so that a full pipe or a stopped terminal (Ctrl-S) cannot hold up
 /// the run.
@@ -112,8 +112,8 @@ impl Shared {
     }
 }
 
-impl EventSink for Fanout {
-    fn emit(&self, event: Event) {
+impl<Text: Clone> EventSink<Text> for Fanout<Text> {
+    fn emit(&self, event: Event<Text>) {
         if let Some((last, others)) = self.0.split_last() {
             others.iter().for_each(|sink| sink.emit(event.clone()));
             last.emit(event);

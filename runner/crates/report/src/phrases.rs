@@ -125,7 +125,7 @@ pub(super) fn waiting(reason: &str, left: Option<Duration>, style: Style) -> Str
 }
 
 /// The oracle's answer about a change: `promote m4: etcd would allow this: …; fault tolerance: 1 now, 1 afterwards, 0 if …`.
-pub(super) fn forecast(forecast: &Forecast, style: Style) -> String {
+pub(super) fn forecast(forecast: &Forecast<String>, style: Style) -> String {
     let answer = match forecast.answer {
         Answer::Accepted => "etcd would allow this".to_owned(),
         Answer::Refused(_) => style.yellow("will be refused"),

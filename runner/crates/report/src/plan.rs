@@ -7,7 +7,7 @@ use super::printer::Style;
 use runner_core::cluster::oracle::Forecast;
 
 /// Returns one line for each change, and one for its remedy if it has one. Ends without a line break.
-pub fn text(forecasts: &[Forecast], style: Style) -> String {
+pub fn text(forecasts: &[Forecast<String>], style: Style) -> String {
     let lines = forecasts.iter().flat_map(|forecast| {
         let fix = forecast.fix.iter().map(|fix| format!("  remedy: {}", style.clean(fix)));
         std::iter::once(phrases::forecast(forecast, style)).chain(fix).collect::<Vec<_>>()
@@ -16,7 +16,7 @@ pub fn text(forecasts: &[Forecast], style: Style) -> String {
 }
 
 /// Returns the answer as JSON. Fields may be added, but none is removed.
-pub fn json(forecasts: &[Forecast]) -> Value {
+pub fn json(forecasts: &[Forecast<String>]) -> Value {
     json!({ "accepted": forecasts.iter().all(Forecast::accepted), "changes": forecasts })
 }
 
@@ -28,7 +28,7 @@ mod tests {
 
     const PLAIN: Style = Style::PLAIN;
 
-    fn forecast(answer: Answer, fix: Option<&str>, tolerance: Tolerance) -> Forecast {
+    fn forecast(answer: Answer, fix: Option<&str>, tolerance: Tolerance) -> Forecast<String> {
         let (change, why) = ("promote cp-4\u{1b}[2J".to_owned(), "3 of 4 voters are connected".to_owned());
         Forecast { change, answer, why, fix: fix.map(str::to_owned), tolerance }
     }

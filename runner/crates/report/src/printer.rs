@@ -7,8 +7,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use console::Term;
 
-use runner_core::printed_command::render_plainly;
-
 use super::text::{fit_lines, sanitize, to_ascii};
 
 /// A process has one stdout, however many printers write to it.
@@ -103,8 +101,7 @@ impl Style {
 
     /// Converts runner's own text to this stream's character set.
     pub fn letters(self, text: &str) -> String {
-        let text = render_plainly(text);
-        if self.unicode || text.is_ascii() { text.into_owned() } else { to_ascii(&text) }
+        if self.unicode || text.is_ascii() { text.to_owned() } else { to_ascii(text) }
     }
 
     /// Returns the Unicode or the ASCII spelling of a sign, as this stream can show it.
@@ -149,7 +146,7 @@ impl Printer {
 
     /// Writes a message and a line break to stderr, wrapped if that is a terminal. Ignores errors, as there is nowhere left to report them.
     pub fn say(&self, text: &str) {
-        self.say_verbatim(&fit_lines(&render_plainly(text), self.stderr.width));
+        self.say_verbatim(&fit_lines(text, self.stderr.width));
     }
 
     /// Like [`say`](Self::say), but never wraps: for lines of shell, and for the output of other programs.
@@ -195,10 +192,7 @@ pub fn hint(hint: &str, style: Style) -> String {
 
 /// Writes a line; a closed pipe counts as success.
 fn line(stream: &mut impl Write, text: &str) -> io::Result<()> {
-    let result = stream
-        .write_all(render_plainly(text).as_bytes())
-        .and_then(|()| stream.write_all(b"\n"))
-        .and_then(|()| stream.flush());
+    let result = stream.write_all(text.as_bytes()).and_then(|()| stream.write_all(b"\n")).and_then(|()| stream.flush());
     match result {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         result => result,

@@ -97,7 +97,7 @@ struct Finding {
 struct Told {
     at: Timestamp,
     #[serde(flatten)]
-    forecast: Forecast,
+    forecast: Forecast<String>,
 }
 
 /// A reason for waiting, in its latest wording.

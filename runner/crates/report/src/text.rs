@@ -2,7 +2,6 @@
 
 use console::measure_text_width;
 
-use runner_core::printed_command::render_plainly;
 use runner_core::text::one_line;
 
 /// The longest message that is shown, in characters; the event stream has all of it.
@@ -10,7 +9,7 @@ const LONGEST: usize = 2_000;
 
 /// Returns one line of harmless text, see [`one_line`], cut to the longest that is shown.
 pub(crate) fn sanitize(text: &str) -> String {
-    one_line(&render_plainly(text), LONGEST)
+    one_line(text, LONGEST)
 }
 
 /// Returns harmless text line by line, for messages that may have several lines. Drops empty lines at the end, and

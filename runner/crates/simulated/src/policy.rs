@@ -12,7 +12,8 @@ use runner_core::event::{Event, EventKind};
 use runner_core::history::RecentHistory;
 use runner_core::metrics::MetricQueries;
 use runner_core::pipeline::{
-    Answer, Finding, Gate, Newcomer, PluginFault, PolicyEngine, PolicyUpdate, Readiness, Refreshed, Sample, Verdict, Waiver,
+    Answer, Gate, Newcomer, PluginFault, PluginFinding, PolicyEngine, PolicyUpdate, Readiness, Refreshed, Sample, Verdict,
+    Waiver,
 };
 use runner_core::policy_keys::StoredEntry;
 use runner_core::summary::{PluginEntry, PolicySummary};
@@ -26,7 +27,7 @@ type HistoryRule = fn(&RecentHistory) -> bool;
 #[derive(Default)]
 pub struct Verdicts {
     /// The findings of every health check.
-    pub findings: Mutex<Vec<Finding>>,
+    pub findings: Mutex<Vec<PluginFinding>>,
     /// The verdicts on the promotion, in order; after the last one every promotion is approved.
     pub promotion: Mutex<Vec<Verdict>>,
     /// The policy's waivers.
@@ -100,7 +101,7 @@ impl Verdicts {
         *self.context.lock().unwrap() = ChangeContext { metrics, ..facts.to_context() };
     }
 
-    async fn check(&self, facts: &CallFacts) -> Option<Answer<Vec<Finding>>> {
+    async fn check(&self, facts: &CallFacts) -> Option<Answer<Vec<PluginFinding>>> {
         if !self.triggers.lock().unwrap().judges(&facts.change_or_join()) {
             return None;
         }
@@ -234,7 +235,7 @@ impl PolicyEngine for SimulatedPolicy {
         facts: &CallFacts,
         _view: &Arc<View>,
         _newcomer: &Newcomer,
-    ) -> Vec<Answer<Vec<Finding>>> {
+    ) -> Vec<Answer<Vec<PluginFinding>>> {
         let mut answers = Vec::new();
         for plugin in self.select(mode) {
             answers.extend(plugin.check(facts).await);

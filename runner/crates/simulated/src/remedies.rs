@@ -1,57 +1,40 @@
-//! Reads the remedies back from what a run has printed, so that a test can follow them.
+//! Lists what a run has advised, so that a test can follow the advice.
 
-use runner_core::cluster::remedy::{Only, Remedy};
-use runner_core::printed_command::render_plainly;
+use runner_core::cluster::remedy::Remedy;
+use runner_core::message::{Message, Only, Part, PrintedCommand, Verb};
 
-const CONDITIONS: [Only; 7] = [
-    Only::GoneForGood,
-    Only::NobodyJoins,
-    Only::NotStarted,
-    Only::Learner,
-    Only::NotInUse,
-    Only::WasReset,
-    Only::ClusterGone,
-];
-
-const ABANDON: &str = "`runner rollback --abandon`";
-const REMOVE: &str = "`runner remove ";
-const MOVE: &str = "move ";
-const ASIDE: &str = " aside";
-
-/// Returns the remedies that a printed text contains, in the order of the text.
-pub fn read_remedies(text: &str) -> Vec<Remedy> {
-    let mut found: Vec<(usize, Remedy)> = Vec::new();
-    for plain in [Remedy::Resume, Remedy::Rollback, Remedy::Start] {
-        found.extend(text.match_indices(&*render_plainly(&plain.to_string())).map(|(at, _)| (at, plain.clone())));
-    }
-    for (at, _) in text.match_indices(ABANDON) {
-        found.push((at, Remedy::Abandon { only: read_condition(&text[..at]) }));
-    }
-    for (at, command) in text.match_indices(REMOVE) {
-        let rest = &text[at + command.len()..];
-        let end = rest.find(|c: char| !c.is_ascii_hexdigit()).unwrap_or(rest.len());
-        if let Ok(id) = rest[..end].parse() {
-            found.push((at, Remedy::remove(id, read_condition(&text[..at]))));
+/// Returns the remedies of a message, in their order.
+pub fn list_remedies(message: &Message) -> Vec<Remedy> {
+    let mut remedies = Vec::new();
+    let mut only = Only::Always;
+    for part in message.parts() {
+        match part {
+            Part::Command(command) => remedies.extend(identify(command, only)),
+            Part::MoveAside(path) => remedies.push(Remedy::move_aside(path, only)),
+            Part::Text(_) | Part::Condition(_) => {}
         }
+        only = if let Part::Condition(condition) = part { *condition } else { Only::Always };
     }
-    for (at, _) in text.match_indices(MOVE) {
-        let rest = &text[at + MOVE.len()..];
-        if let Some(path) = rest.split_once(ASIDE).map(|(path, _)| path).filter(|path| path.starts_with('/')) {
-            found.push((at, Remedy::move_aside(path, read_condition(&text[..at]))));
-        }
-    }
-    found.sort_by_key(|(at, _)| *at);
-    found.into_iter().map(|(_, remedy)| remedy).collect()
+    remedies
 }
 
-/// Returns the condition at the end of `before`, the text that precedes a command.
-fn read_condition(before: &str) -> Only {
-    CONDITIONS.into_iter().find(|only| before.ends_with(only.clause())).unwrap_or(Only::Always)
+fn identify(command: &PrintedCommand, only: Only) -> Option<Remedy> {
+    match (command.verb, command.arguments.as_slice()) {
+        (Verb::Resume, []) => Some(Remedy::Resume),
+        (Verb::Rollback, []) => Some(Remedy::Rollback),
+        (Verb::Start, []) => Some(Remedy::Start),
+        (Verb::Rollback, [_]) if command.has_flag("abandon") => Some(Remedy::Abandon { only }),
+        (Verb::Remove, [id]) => Some(Remedy::remove(id.parse().ok()?, only)),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use runner_core::code::Code;
+
     use runner_core::cluster::{Member, MemberId, MemberList};
+    use runner_core::message;
     use runner_core::pipeline::adoption::{Adoption, decide};
     use runner_core::pipeline::{DataDir, Identity};
 
@@ -73,11 +56,10 @@ mod tests {
             Remedy::move_aside("/var/lib/etcd", Only::NotInUse),
         ];
         for remedy in &all {
-            assert_eq!(read_remedies(&format!("then {remedy}, and wait")), std::slice::from_ref(remedy));
+            assert_eq!(list_remedies(&message!("then {}, and wait", remedy.clone())), std::slice::from_ref(remedy));
         }
-        let text: Vec<String> = all.iter().map(ToString::to_string).collect();
-        assert_eq!(read_remedies(&text.join("; ")), all);
-        assert_eq!(read_remedies("bring it back; move on"), []);
+        assert_eq!(list_remedies(&Message::join(all.clone(), "; ")), all);
+        assert_eq!(list_remedies(&"bring it back; move on".into()), []);
     }
 
     #[test]
@@ -94,10 +76,10 @@ mod tests {
                 else {
                     panic!("must stop")
                 };
-                let code = if useless { "data-of-removed-member" } else { "data-incomplete" };
+                let code = if useless { Code::DataOfRemovedMember } else { Code::DataIncomplete };
                 let only = if useless { Only::NotInUse } else { Only::WasReset };
                 let remedies = if dir == part(None) { vec![] } else { vec![Remedy::move_aside("/d", only)] };
-                assert_eq!((blocker.code, read_remedies(&blocker.remedy)), (code, remedies));
+                assert_eq!((blocker.code, list_remedies(&blocker.remedy)), (code, remedies));
             }
         }
     }

@@ -5,10 +5,12 @@
 
 use std::time::Duration;
 
-use crate::remedies::read_remedies;
+use crate::remedies::list_remedies;
 use crate::{By, Incident, Moment, MutationKind, Op, Simulation, When};
-use runner_core::cluster::remedy::{Only, Remedy};
+use runner_core::cluster::remedy::Remedy;
 use runner_core::cluster::{Cluster as _, MemberId, quorum};
+use runner_core::message::Only;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Conclusion, DataDir, Operation, Replaced};
 
 use crate::world::{NODE, World, virtually};
@@ -211,7 +213,7 @@ impl Rude {
                 break;
             }
             let printed = match &last {
-                Some(end) => end.hints.iter().flat_map(|hint| read_remedies(hint)).collect(),
+                Some(end) => end.hints.iter().flat_map(list_remedies).collect(),
                 // The runner died without printing anything: `runner status` names both commands.
                 None => vec![if self.dies == Some(Operation::Rollback) { Remedy::Rollback } else { Remedy::Resume }],
             };
@@ -253,7 +255,7 @@ impl Rude {
         }
         let Some(end) = last else { return Ok(Outcome::Joined) };
         // The hints of a finished run are followed too, if they apply.
-        for remedy in end.hints.iter().flat_map(|hint| read_remedies(hint)) {
+        for remedy in end.hints.iter().flat_map(list_remedies) {
             if let (true, Remedy::RemoveMember { id, .. }) = (self.applies(world, &remedy), &remedy) {
                 obeyed.push(*id);
                 remove(world, *id).await;
@@ -404,7 +406,7 @@ fn truth(world: &World, end: &Conclusion) -> Result<(), String> {
                 Ok(())
             }
         }
-        Outcome::Overtaken if left.iter().any(|m| m.learner) && !end.message.contains("etcdctl member remove") => {
+        Outcome::Overtaken if left.iter().any(|m| m.learner) && !end.message.plain().contains("etcdctl member remove") => {
             Err(format!("said overtaken, and left {left:?}: {end:?}"))
         }
         Outcome::Overtaken => Ok(()),

@@ -6,6 +6,8 @@ use std::time::Duration;
 use runner_core::Problem;
 use runner_core::change::Occasion;
 use runner_core::cluster::{Cluster, View};
+use runner_core::message::Renderer;
+use runner_core::message::testing::{Plain as _, WithoutFlags};
 use runner_core::pipeline::{
     Conclusion, Failure, Interrupt, NodeSource, Operation, Outcome, PolicyEngine, RunLimits, RunPlan,
 };
@@ -128,8 +130,9 @@ impl Host for SimulatedHost<'_> {
     fn report(&self, event: WatchEvent) {
         let mut log = self.log.lock().unwrap();
         match event {
-            WatchEvent::Message(text) if self.file.lock().unwrap().as_ref().is_ok_and(|it| it.to_string() == text) => {}
-            WatchEvent::Message(text) => log.said.push(text),
+            WatchEvent::Message(text)
+                if self.file.lock().unwrap().as_ref().is_ok_and(|it| it.to_string() == text.plain()) => {}
+            WatchEvent::Message(text) => log.said.push(text.plain()),
             // Most events repeat every few seconds.
             event => {
                 let is_same_kind = |other: &&WatchEvent| std::mem::discriminant(*other) == std::mem::discriminant(&event);
@@ -138,6 +141,10 @@ impl Host for SimulatedHost<'_> {
                 }
             }
         }
+    }
+
+    fn get_outside_renderer(&self) -> &dyn Renderer {
+        &WithoutFlags
     }
 
     fn connect(&self) -> Result<Connection, Failure> {

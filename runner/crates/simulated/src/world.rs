@@ -7,9 +7,11 @@ use crate::policy::{SimulatedPolicy, Verdicts};
 use crate::{Builder, By, Faults, Incident, Moment, MutationKind, Simulation};
 use runner_core::cluster::{Cluster, Member, MemberId};
 use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::message::Message;
+use runner_core::message::testing::WithoutFlags;
 use runner_core::pipeline::{
-    Backups, Conclusion, DataDir, Failure, Finding, FromData, Interrupt, Journal, Launcher as _, Operation, Pipeline,
-    Platform, RunLimits, RunPlan, Services, Trial, start_from_data,
+    Backups, Conclusion, DataDir, Failure, FromData, Interrupt, Journal, Launcher as _, Operation, Pipeline, Platform,
+    PluginFinding, RunLimits, RunPlan, Services, Trial, start_from_data,
 };
 use runner_core::terms::{Outcome, Severity};
 use runner_core::workflow::{Initiator, Join, Promotion, Removal, RemovalCondition, Workflow};
@@ -43,8 +45,8 @@ pub type ClusterWrapper = Box<dyn Fn(Arc<dyn Cluster>) -> Arc<dyn Cluster> + Sen
 pub struct Events(Mutex<Vec<Event>>);
 
 /// The finding of a health check after the maintenance window has closed.
-pub fn closed() -> Finding {
-    Finding {
+pub fn closed() -> PluginFinding {
+    PluginFinding {
         severity: Severity::Error,
         code: "closed".to_owned(),
         message: "the window is closed".to_owned(),
@@ -241,7 +243,7 @@ impl World {
             backups: self.backups.clone(),
             lock: self.simulation.lock(&self.plan.run, NODE),
             policy: SimulatedPolicy::start(&self.verdicts, self.monitors.as_ref(), self.plan.limits.gate),
-            complete_event: Arc::new(|event| event),
+            outside_renderer: Arc::new(WithoutFlags),
             first_seen_file: None,
             shown_warnings: Arc::default(),
             platform: self.platform.clone(),
@@ -429,8 +431,9 @@ impl World {
     }
 }
 
-impl EventSink for Events {
-    fn emit(&self, event: Event) {
+impl EventSink<Message> for Events {
+    fn emit(&self, event: Event<Message>) {
+        let event = event.render(&WithoutFlags);
         if !matches!(event.kind, EventKind::SyncProgress(_)) {
             self.0.lock().unwrap().push(event);
         }

@@ -192,7 +192,7 @@ fn inspect(name: &str, source: &str, component: &[u8], cache: Option<&Path>) -> 
     match description.refusals.first() {
         Some(refused) => {
             let message = format!("plugin `{name}` {}", refused.reason);
-            Err(SupplyError::Unusable(Problem { message, hints: refused.hints.clone() }))
+            Err(SupplyError::Unusable(Problem { message: message.into(), hints: refused.hints.clone() }))
         }
         None => Ok(description),
     }

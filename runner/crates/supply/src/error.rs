@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use super::Digest;
-use runner_core::Problem;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::runner;
 use runner_core::user_file::describe_excess;
+use runner_core::{Problem, message, runner};
 
 /// What the reason of [`SupplyError::Unreachable`] begins with if the registry is busy or down.
 pub(super) const BUSY_PREFIX: &str = "it answers ";
@@ -52,7 +52,7 @@ pub enum SupplyError {
         limit: u64,
     },
     /// The component cannot be used. The message is the plugin host's.
-    #[error("{}", .0.message)]
+    #[error("{}", .0.message.quote())]
     Unusable(Problem),
 
     // The store and its lock.
@@ -274,8 +274,8 @@ pub enum SupplyError {
 
 impl SupplyError {
     /// What to do about the error, one sentence per hint.
-    pub fn hints(&self) -> Vec<String> {
-        let one = |hint: &str| vec![hint.to_owned()];
+    pub fn hints(&self) -> Vec<Message> {
+        let one = |hint: &str| vec![Message::from(hint)];
         match self {
             Self::BadSource { .. } => one("use the path of a .wasm file, or oci://host[:port]/repository[:tag][@sha256:…]"),
             Self::BadDigest(_) => one("a digest is `sha256:` and 64 lowercase hexadecimal digits"),
@@ -290,51 +290,51 @@ impl SupplyError {
             }
             Self::NewerLock { .. } => one("use the version of runner that wrote it, or a newer one"),
             Self::NotLocked(_) => vec![
-                format!(
+                message!(
                     "if you trust the plugin, run {} to accept it; --key FILE requires a signature",
-                    runner!("plugin add SOURCE")
+                    runner!(PluginAdd, "SOURCE")
                 ),
-                format!("run {} to see the accepted plugins", runner!("plugin list")),
+                message!("run {} to see the accepted plugins", runner!(PluginList)),
             ],
             Self::NameTaken(name) => {
-                vec![format!(
+                vec![message!(
                     "run {} to see the difference and accept it; only if this is \
                      an unrelated plugin, give it another name with --name",
-                    runner!("plugin update {name} SOURCE")
+                    runner!(PluginUpdate, name, "SOURCE")
                 )]
             }
             Self::SourceChanged { name, .. } => {
-                vec![format!(
+                vec![message!(
                     "run {} to see the difference; it asks before it accepts anything",
-                    runner!("plugin update {name}")
+                    runner!(PluginUpdate, name)
                 )]
             }
-            Self::OtherManifest { name, source_text, .. } => vec![format!(
+            Self::OtherManifest { name, source_text, .. } => vec![message!(
                 "run {} to see the difference; it asks before it accepts anything",
-                runner!("plugin update {name} {source_text}")
+                runner!(PluginUpdate, name, source_text)
             )],
             Self::ComponentMissing { name, .. } | Self::ComponentChanged { name, .. } | Self::KeptSignature { name, .. } => {
-                vec![format!(
+                vec![message!(
                     "find out who changed the store, then run {} to fetch the plugin \
                      again (with --key FILE if its signature is lost)",
-                    runner!("plugin update {name}")
+                    runner!(PluginUpdate, name)
                 )]
             }
             Self::OtherContract { name, .. } | Self::OtherImports { name, .. } => {
-                vec![format!(
+                vec![message!(
                     "find out who changed the lock file, then run {} to see the difference; \
                      it asks before it accepts anything",
-                    runner!("plugin update {name}")
+                    runner!(PluginUpdate, name)
                 )]
             }
             Self::WrongDigest { .. } => one(
                 "find out which digest is right before you accept anything: the source was changed, or the digest belongs to \
                  another version",
             ),
-            Self::NotAPlugin { .. } => one(&format!(
+            Self::NotAPlugin { .. } => vec![message!(
                 "push it with {}, `wkg oci push` or another tool that supports the CNCF Wasm layout",
-                runner!("plugin push")
-            )),
+                runner!(PluginPush)
+            )],
             Self::NotFound(reference) if reference.contains("@sha256:") => one(
                 "check the repository, and use the digest that `push` has printed after the `@`; a plugin's or a policy's own \
                  digest is a different one",
@@ -342,7 +342,7 @@ impl SupplyError {
             Self::NotFound(_) => one(
                 "check the repository and the tag; a registry may also report this if you are not logged in (`docker login`)",
             ),
-            Self::Denied { host, .. } => vec![format!(
+            Self::Denied { host, .. } => vec![message!(
                 "log in with `docker login {host}` or `podman login {host}`; DOCKER_CONFIG and REGISTRY_AUTH_FILE name other places"
             )],
             Self::CredentialsInTheClear(_) => one(
@@ -361,17 +361,17 @@ impl SupplyError {
                 "to sign, use an unencrypted private key, such as `openssl genpkey -algorithm ed25519` prints; to verify, use \
                  a cosign.pub, or what `openssl pkey -pubout` prints",
             ),
-            Self::NotSigned { .. } => one(&format!(
+            Self::NotSigned { .. } => vec![message!(
                 "sign it with `cosign sign --key` (an index: with `--recursive`; a file: `cosign sign-blob --key --bundle \
                  FILE.sigstore.json`), or with {}",
-                runner!("plugin push --sign-key")
-            )),
+                runner!(PluginPush, "--sign-key")
+            )],
             Self::BadSignature { .. } => one("do not use it until you know who signed it; --key names the key to trust"),
             Self::NobodyToAsk(_) => one("run the command on a terminal, or pass --yes after you have read the difference"),
-            Self::BadBundle { .. } => one(&format!(
+            Self::BadBundle { .. } => vec![message!(
                 "create it with {}, and compare its digest (`sha256sum`) with the one that this command prints",
-                runner!("plugin bundle")
-            )),
+                runner!(PluginBundle)
+            )],
             Self::File { .. } | Self::TooLarge { .. } | Self::Registry { .. } | Self::Declined(_) => Vec::new(),
         }
     }
@@ -392,7 +392,7 @@ impl From<Problem> for SupplyError {
 
 impl From<SupplyError> for Problem {
     fn from(error: SupplyError) -> Self {
-        Self { message: error.to_string(), hints: error.hints() }
+        Self { message: error.to_string().into(), hints: error.hints() }
     }
 }
 

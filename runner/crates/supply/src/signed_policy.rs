@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use runner_core::text::one_line;
-use runner_core::{Problem, runner};
+use runner_core::{Problem, message, runner};
 use serde::{Deserialize, Serialize};
 
 use super::oci::{self, Manifest};
@@ -207,7 +207,7 @@ pub(super) fn read_component(store: &Store, digest: &Digest) -> Result<Option<Ve
 
 /// Returns the error for an artifact that is no policy.
 pub(super) fn refuse_artifact(reference: &Reference, why: &str) -> SupplyError {
-    let hint = format!("name an artifact that {} has written", runner!("policy push").mentioned());
+    let hint = message!("name an artifact that {} has written", runner!(PolicyPush).mentioned());
     SupplyError::Unusable(Problem::new(format!("{reference} is not a policy: {why}")).hint(hint))
 }
 

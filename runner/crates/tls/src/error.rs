@@ -1,6 +1,7 @@
 //! Errors about TLS files.
 
-use runner_core::runner;
+use runner_core::message::Message;
+use runner_core::{message, runner};
 use std::path::PathBuf;
 
 use jiff::Timestamp;
@@ -118,21 +119,21 @@ pub enum TlsError {
 
 impl TlsError {
     /// Returns what to do about the error, in one sentence.
-    pub fn hint(&self) -> String {
+    pub fn hint(&self) -> Message {
         let quote = |path: &std::path::Path| runner_core::text::quote_for_shell(&path.to_string_lossy());
         match self {
             Self::NoPublicPart { path } => {
-                return format!("`openssl ec -in {0} -out {0}.new` adds it; then use the new file", quote(path));
+                return message!("`openssl ec -in {0} -out {0}.new` adds it; then use the new file", quote(path));
             }
             Self::Encrypted { path } => {
-                return format!(
+                return message!(
                     "`openssl pkey -in {0} -out {0}.new` removes the password; then use the new file",
                     quote(path)
                 );
             }
             Self::Binary { path, wanted } => {
                 let command = if *wanted == "certificate" { "x509" } else { "pkey" };
-                return format!("`openssl {command} -inform DER -in {0} -out {0}.pem` converts it", quote(path));
+                return message!("`openssl {command} -inform DER -in {0} -out {0}.pem` converts it", quote(path));
             }
             Self::NoCa => {
                 "pass --cacert (or ETCDCTL_CACERT), or the pki directory; on a kubeadm node, the CA certificate is \
@@ -149,16 +150,16 @@ impl TlsError {
             Self::BadCertificate { .. } => "look at it with `openssl x509 -noout -text -in <file>`",
             Self::BadKey { .. } => "RSA, ECDSA (P-256, P-384) and Ed25519 keys in PKCS#1, SEC 1 or PKCS#8 are supported",
             Self::KeyMismatch { .. } => "give the certificate and the key that were made together",
-            Self::Expired { .. } => return format!(
+            Self::Expired { .. } => return message!(
                 "renew it: {} if runner issued it, `kubeadm certs renew all` if kubeadm did (neither \
                  renews a CA)",
-                runner!("certs renew")
+                runner!(CertsRenew)
             ),
             Self::NotYetValid { .. } => "check this machine's clock",
             Self::Half { .. } => "give both --cert and --key",
             Self::BadServerName { .. } => "give a host name or an address that the endpoint's certificate names",
             Self::Refused { .. } => "look at the files with `openssl verify -CAfile <ca> <cert>`",
         }
-        .to_owned()
+        .into()
     }
 }

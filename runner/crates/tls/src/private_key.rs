@@ -141,6 +141,7 @@ pub(crate) fn refused(key: &PrivateKeyDer<'_>, path: &Path) -> TlsError {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     use tokio_rustls::rustls::pki_types::pem::PemObject as _;
     use x509_parser::prelude::FromDer as _;
 
@@ -181,7 +182,7 @@ mod tests {
     fn a_refusal_says_what_helps() {
         let said = |name: &str| {
             let error = refused(&pair(name).0, Path::new("/pki/ca.key"));
-            format!("{error}: {}", error.hint())
+            format!("{error}: {}", error.hint().plain())
         };
         assert_eq!(
             said("repeated"),

@@ -5,9 +5,10 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use runner_core::Problem;
 use runner_core::event::{Event, EventKind};
+use runner_core::message::Renderer;
 use runner_core::terms::{Outcome, RunKind};
+use runner_core::{Problem, message};
 use tokio::sync::watch::Receiver;
 use tokio::time::timeout;
 
@@ -18,6 +19,7 @@ use crate::observers::Observer;
 pub(crate) struct Alerts<'a> {
     pub(crate) observer: &'a Observer<'a>,
     pub(crate) load: LoadNotifiers<'a>,
+    pub(crate) renderer: &'a dyn Renderer,
     /// The cluster's name in a list.
     pub(crate) cluster: Option<&'a str>,
 }
@@ -41,7 +43,7 @@ impl Alerts<'_> {
             }
             trouble = find(&source.borrow());
             is_due = Box::pin(deliver(trouble.clone(), &subject, relief, self)).await.unwrap_or_else(|problem| {
-                self.observer.say(format!("{}; trying again", problem.message));
+                self.observer.say(message!("{}; trying again", problem.message));
                 true
             });
         }
@@ -68,7 +70,8 @@ async fn deliver(trouble: Option<Problem>, subject: &str, relief: &str, alerts: 
             details: Default::default(),
         },
     ];
-    for answer in notifiers.notify(&facts, &events.map(Event::now), None).await {
+    let events = events.map(|kind| Event::now(kind.render(alerts.renderer)));
+    for answer in notifiers.notify(&facts, &events, None).await {
         answer.result.map_err(|fault| Problem::new(format!("{} was not told: {}", answer.plugin, fault.message)))?;
     }
     Ok(repeats)

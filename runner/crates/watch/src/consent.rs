@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::cluster::{Member, View};
+use runner_core::message;
+use runner_core::message::Message;
 use runner_core::pipeline::{Finding, Newcomer, Platform, SuccessorNode};
 use tokio::time::sleep;
 
@@ -20,7 +22,7 @@ pub struct Consent {
 impl Consent {
     /// Waits until a Node says no, and returns why. A Node that cannot be read says nothing: an API server often fails some
     /// requests just when a control-plane node is lost.
-    pub(crate) async fn withdrawn(&self) -> String {
+    pub(crate) async fn withdrawn(&self) -> Message {
         loop {
             sleep(MAX_NODE_AGE).await;
             if let Some(why) = self.refusal(|why| !matches!(why, LeftAlone::Unknown(_))).await {
@@ -29,10 +31,10 @@ impl Consent {
         }
     }
 
-    async fn refusal(&self, counts: fn(&LeftAlone) -> bool) -> Option<String> {
+    async fn refusal(&self, counts: fn(&LeftAlone) -> bool) -> Option<Message> {
         for member in &self.members {
             if let Some(why) = self.selection.node_allows(member, Duration::ZERO).await.err().filter(counts) {
-                return Some(format!("{} is {why}", member.label()));
+                return Some(message!("{} is {}", member.label(), why.describe()));
             }
         }
         None
@@ -45,7 +47,7 @@ impl Platform for Consent {
         Vec::new()
     }
 
-    async fn objection(&self) -> Option<String> {
+    async fn objection(&self) -> Option<Message> {
         self.refusal(|_| true).await
     }
 

@@ -8,7 +8,7 @@ use runner_core::cluster::{Member, MemberView};
 use runner_core::pipeline::{Absent, Failure, Interrupt, Outcome, RunLimits, RunPlan};
 use runner_core::terms::RunKind;
 use runner_core::workflow::{Initiator, Promotion, Removal, RemovalCondition};
-use runner_core::{clock, human};
+use runner_core::{clock, human, message};
 use tokio::sync::watch::Sender;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -300,7 +300,7 @@ impl<H: Host> Controller<'_, H> {
         };
         let obstacle = Obstacle::OldMemberRuns(name);
         if before.as_ref() != Some(&obstacle) {
-            self.observer.say(format!("the watcher changes nothing: {obstacle}"));
+            self.observer.say(message!("the watcher changes nothing: {}", obstacle.describe()));
         }
         self.last_obstacle = Some(obstacle);
         self.watcher.doubt_lost();
@@ -343,7 +343,7 @@ impl<H: Host> Controller<'_, H> {
             if let Some(consent) = consent {
                 let why = consent.withdrawn().await;
                 undo.cancel();
-                self.observer.say(format!("interrupting the promotion{unless}: {why}"));
+                self.observer.say(message!("interrupting the promotion{unless}: {}", why));
             }
             pending().await
         };

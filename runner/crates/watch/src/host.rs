@@ -7,6 +7,7 @@ use std::time::Duration;
 use runner_core::change::{InitiatorKind, Occasion};
 use runner_core::cluster::{Cluster, View};
 use runner_core::diagnosis::RecoveryClient;
+use runner_core::message::{Message, Renderer};
 use runner_core::pipeline::{Failure, Interrupt, JoinLock, NodeSource, Outcome, PolicyEngine, RunLimits, RunPlan, Selector};
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
 use runner_core::requirement::AppliedPolicy;
@@ -29,6 +30,9 @@ pub trait Host: Sync {
 
     /// Shows an event to the operator, in the log or in the metrics.
     fn report(&self, event: WatchEvent);
+
+    /// Returns the renderer of the messages that notifiers get.
+    fn get_outside_renderer(&self) -> &dyn Renderer;
 
     /// Reads the certificates again, and creates a client.
     fn connect(&self) -> Result<Connection, Failure>;
@@ -127,7 +131,7 @@ pub struct Rehearsal {
     /// Whether each initiator could replace any one voter, as far as that is known.
     pub answers: Vec<(InitiatorKind, bool)>,
     /// A sentence for each refusal, and for each plugin that would be left out.
-    pub obstacles: Vec<String>,
+    pub obstacles: Vec<Message>,
     /// Why no repair would start.
     pub unusable: Option<Problem>,
 }
@@ -136,7 +140,7 @@ pub struct Rehearsal {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WatchEvent {
     /// A sentence for the operator. Names and errors in it come from the cluster.
-    Message(String),
+    Message(Message),
     /// Something keeps the watcher from its work.
     Error(Problem),
     /// The watcher has looked at the cluster, and could act on it or not.

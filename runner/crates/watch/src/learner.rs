@@ -5,8 +5,9 @@ use std::mem::{Discriminant, discriminant};
 use std::time::Duration;
 
 use runner_core::cluster::{ClusterError, Member, MemberView};
+use runner_core::message::Message;
 use runner_core::pipeline::quiet::Quiet;
-use runner_core::{human, runner};
+use runner_core::{human, message, runner};
 use tokio::time::Instant;
 
 /// How long a learner that came up after a voter was lost must be ready before it takes that voter's place. After a power cut
@@ -45,14 +46,14 @@ pub(crate) enum Waits {
 
 impl Learner {
     /// Reports why the learner waits, unless that was the last report about it.
-    pub(crate) fn report_wait(&mut self, member: &Member, why: Waits, tell: &(dyn Fn(String) + Sync)) {
+    pub(crate) fn report_wait(&mut self, member: &Member, why: Waits, tell: &(dyn Fn(Message) + Sync)) {
         if self.told.replace(discriminant(&why)) != Some(discriminant(&why)) {
-            tell(format!("{}: {why}", member.label()));
+            tell(message!("{}: {why}", member.label()));
         }
     }
 
     /// Reports once if the learner has made no progress for too long.
-    pub(crate) fn follow_progress(&mut self, seen: &MemberView, stall: Duration, tell: &(dyn Fn(String) + Sync)) {
+    pub(crate) fn follow_progress(&mut self, seen: &MemberView, stall: Duration, tell: &(dyn Fn(Message) + Sync)) {
         let (now, applied) = (Instant::now(), seen.status.as_ref().map_or(0, |status| status.raft_applied_index));
         let (last, since) = *self.progress.get_or_insert((applied, now));
         if applied > last {
@@ -60,13 +61,13 @@ impl Learner {
         } else if now - since >= stall && !std::mem::replace(&mut self.is_stuck, true) {
             let (who, time) = (seen.member.label(), human::duration(now - since));
             tell(match (seen.member.started(), &seen.status) {
-                (false, _) => format!(
+                (false, _) => message!(
                     "{who} has not published its name for {time}: it may be loading a large database, or not be running; if nobody will start \
                      it, {} makes room for another one",
-                    runner!("remove {}", seen.member.id)
+                    runner!(Remove, seen.member.id)
                 ),
-                (true, Err(error)) => format!("{who} has not answered for {time}, look at its etcd's log: {error}"),
-                (true, Ok(_)) => format!("{who} has made no progress for {time}, look at its etcd's log"),
+                (true, Err(error)) => message!("{who} has not answered for {time}, look at its etcd's log: {error}"),
+                (true, Ok(_)) => message!("{who} has made no progress for {time}, look at its etcd's log"),
             });
         }
     }

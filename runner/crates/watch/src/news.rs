@@ -8,8 +8,9 @@ use std::time::Duration;
 use runner_core::call_facts::CallFacts;
 use runner_core::change::{Change, Notice};
 use runner_core::cluster::MemberId;
+use runner_core::message::Message;
 use runner_core::pipeline::PolicyEngine;
-use runner_core::{Problem, human};
+use runner_core::{Problem, human, message};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::timeout;
 
@@ -29,7 +30,7 @@ pub(super) async fn deliver_all(
 ) -> Infallible {
     // A notifier that cannot be used must not first show when a voter is lost.
     if let Err(problem) = Box::pin(try_notifiers(load)).await {
-        observer.say(format!("cannot tell anybody of a lost voter: {}", problem.message));
+        observer.say(message!("cannot tell anybody of a lost voter: {}", problem.message));
     }
 
     let mut untold: BTreeMap<MemberId, Notice> = BTreeMap::new();
@@ -40,7 +41,7 @@ pub(super) async fn deliver_all(
         if !untold.is_empty()
             && let Err(problem) = Box::pin(deliver(&mut untold, load, observer)).await
         {
-            observer.say(format!("{}; trying again in {}", problem.message, human::duration(RETRY_DELAY)));
+            observer.say(message!("{}; trying again in {}", problem.message, human::duration(RETRY_DELAY)));
         }
     }
 }
@@ -50,7 +51,7 @@ async fn try_notifiers(load: LoadNotifiers<'_>) -> Result<(), Problem> {
     let unusable = load()?.wait_until_loaded(&Change::default()).await.unusable;
     let mut messages = Vec::from_iter(unusable.into_iter().map(|plugin| plugin.problem.message));
     messages.dedup();
-    if messages.is_empty() { Ok(()) } else { Err(Problem::new(messages.join("; "))) }
+    if messages.is_empty() { Ok(()) } else { Err(Problem::new(Message::join(&messages, "; "))) }
 }
 
 /// Loads the notifiers, and reads the facts of the cluster for them.

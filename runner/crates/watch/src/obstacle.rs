@@ -1,13 +1,12 @@
 //! Why a watcher does not replace a voter that is down.
 
-use std::fmt;
 use std::time::Duration;
 
 use runner_core::cluster::Member;
-use runner_core::human;
+use runner_core::message::Message;
 use runner_core::pipeline::absent::Presence;
 use runner_core::pipeline::{Absent, Outcome, makes_way};
-use runner_core::runner;
+use runner_core::{human, message, runner};
 
 use crate::{Look, WatchSettings, Watcher};
 
@@ -97,42 +96,42 @@ impl Watcher {
     }
 }
 
-impl fmt::Display for Obstacle {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Obstacle {
+    /// Returns the reason in words.
+    pub(crate) fn describe(&self) -> Message {
         match self {
-            Self::NobodyAnswers => f.write_str("no voter answers this machine, so it may be this machine that is cut off"),
+            Self::NobodyAnswers => Message::from("no voter answers this machine, so it may be this machine that is cut off"),
             Self::NoQuorum => {
-                write!(f, "no member can be changed without a quorum; {} shows the way on", runner!("status"))
+                message!("no member can be changed without a quorum; {} shows the way on", runner!(Status))
             }
-            Self::Unreadable => f.write_str("the watcher cannot read the cluster"),
-            Self::NotEnabled(voter) => write!(
-                f,
+            Self::Unreadable => Message::from("the watcher cannot read the cluster"),
+            Self::NotEnabled(voter) => message!(
                 "the watcher runs without --replace-lost; if the voter is permanently lost, {} frees its place",
-                runner!("remove {voter}")
+                runner!(Remove, voter)
             ),
-            Self::Excepted => f.write_str("it is among the exceptions"),
-            Self::Node => f.write_str("its Node is missing or cannot be read, and could make it an exception"),
+            Self::Excepted => Message::from("it is among the exceptions"),
+            Self::Node => Message::from("its Node is missing or cannot be read, and could make it an exception"),
             Self::VoterCount { voters, wanted } if voters > wanted => {
-                write!(f, "the cluster has {voters} voters, more than the {wanted} wanted")
+                message!("the cluster has {voters} voters, more than the {wanted} wanted")
             }
             Self::VoterCount { voters, wanted } => {
-                write!(f, "the cluster has {voters} of {wanted} voters, so the next learner gets a vote beside it")
+                message!("the cluster has {voters} of {wanted} voters, so the next learner gets a vote beside it")
             }
-            Self::NoStandby => f.write_str("no learner that may get a vote stands by; join a node with --standby"),
-            Self::Unconfirmed => f.write_str("the leader has not confirmed that it is down"),
-            Self::PeerPortListens => f.write_str("something listens at its peer port"),
-            Self::PeerPortsUnreachable => f.write_str("this machine does not reach most other peer ports either"),
-            Self::TooEarly(time) => write!(f, "it has not been down for {} yet", human::duration(*time)),
-            Self::OtherVoterFirst => f.write_str("another voter is replaced first"),
+            Self::NoStandby => Message::from("no learner that may get a vote stands by; join a node with --standby"),
+            Self::Unconfirmed => Message::from("the leader has not confirmed that it is down"),
+            Self::PeerPortListens => Message::from("something listens at its peer port"),
+            Self::PeerPortsUnreachable => Message::from("this machine does not reach most other peer ports either"),
+            Self::TooEarly(time) => message!("it has not been down for {} yet", human::duration(*time)),
+            Self::OtherVoterFirst => Message::from("another voter is replaced first"),
             Self::PromotionFailed(learner, Outcome::PluginRefused) => {
-                write!(f, "the policy refuses the promotion of {learner}")
+                message!("the policy refuses the promotion of {learner}")
             }
-            Self::PromotionFailed(learner, outcome) => write!(f, "the promotion of {learner} has failed ({outcome})"),
+            Self::PromotionFailed(learner, outcome) => message!("the promotion of {learner} has failed ({outcome})"),
             Self::OldMemberRuns(name) => {
-                write!(f, "{name}, which a recovery has left behind, runs; see {}", runner!("status"))
+                message!("{name}, which a recovery has left behind, runs; see {}", runner!(Status))
             }
-            Self::Promoting(learner) => write!(f, "the promotion of {learner} is still under way"),
-            Self::LearnerNotReady => f.write_str("no learner is ready to take its place"),
+            Self::Promoting(learner) => message!("the promotion of {learner} is still under way"),
+            Self::LearnerNotReady => Message::from("no learner is ready to take its place"),
         }
     }
 }

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use runner_core::Problem;
 use runner_core::cluster::Cluster;
+use runner_core::code::Code;
 use runner_core::pipeline::{Failure, Outcome};
 use runner_core::policy_keys::PolicyKeys;
-use runner_core::refusal::Code;
 use runner_core::requirement::AppliedPolicy;
 use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -149,7 +149,7 @@ impl<'a, H: Host> PolicyKeeper<'a, H> {
             Ok(Some(policy)) => after.policy = Arc::new(policy),
             Ok(None) => {}
             Err(mut failure) => {
-                failure.message.insert_str(0, "the policy cannot be used: ");
+                failure.message.prepend("the policy cannot be used: ");
                 after.error = Some(failure);
             }
         }
@@ -176,7 +176,7 @@ impl<'a, H: Host> PolicyKeeper<'a, H> {
     fn report_trouble(&self) {
         let mut trouble = self.find_objection().or_else(|| self.unusable.borrow().clone());
         if let Some(problem) = &mut trouble {
-            problem.message.insert_str(0, "the watcher changes nothing: ");
+            problem.message.prepend("the watcher changes nothing: ");
         }
         if *self.trouble.borrow() == trouble {
             return;

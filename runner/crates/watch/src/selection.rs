@@ -1,15 +1,15 @@
 //! Decides which members a watcher may touch. A member is left alone while a Node that could forbid it cannot be read.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use runner_core::Problem;
 use runner_core::clock::Moment;
 use runner_core::cluster::Member;
+use runner_core::message::Message;
 use runner_core::pipeline::{NodeMetadata, NodeSource, Selector};
+use runner_core::{Problem, message};
 
 /// How old an answer about a Node may be when a promotion begins.
 pub(super) const MAX_NODE_AGE: Duration = Duration::from_secs(1);
@@ -88,15 +88,16 @@ impl Selection {
     }
 }
 
-impl fmt::Display for LeftAlone {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl LeftAlone {
+    /// Returns the reason in words.
+    pub(crate) fn describe(&self) -> Message {
         match self {
-            Self::NotSelected => f.write_str("left alone, as its Node has no label or annotation that is watched for"),
-            Self::Excepted(selector) => write!(f, "left alone, as its Node has {selector}"),
-            Self::NoNode => f.write_str("left alone until Kubernetes has a Node of this name"),
+            Self::NotSelected => Message::from("left alone, as its Node has no label or annotation that is watched for"),
+            Self::Excepted(selector) => message!("left alone, as its Node has {selector}"),
+            Self::NoNode => Message::from("left alone until Kubernetes has a Node of this name"),
             Self::Unknown(problem) => {
-                write!(f, "left alone until its Node can be read: {}", problem.message)?;
-                problem.hints.iter().try_for_each(|hint| write!(f, "; {hint}"))
+                let parts = Message::join([&problem.message].into_iter().chain(&problem.hints), "; ");
+                message!("left alone until its Node can be read: {}", parts)
             }
         }
     }

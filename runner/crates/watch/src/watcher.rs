@@ -12,9 +12,10 @@ use std::time::Duration;
 use runner_core::clock::Moment;
 use runner_core::cluster::split::is_about_other_id;
 use runner_core::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Reason, Result, View};
+use runner_core::message::Message;
 use runner_core::pipeline::absent::Presence;
 use runner_core::pipeline::{Absent, JoinLock, NodeSource, Selector, find_untested, makes_way, quiet};
-use runner_core::{Problem, runner};
+use runner_core::{Problem, message, runner};
 use tokio::time::Instant;
 
 use crate::Consent;
@@ -117,7 +118,7 @@ pub struct Watcher {
     /// Why the cluster could not be read, or `None` if it could.
     last_error: Option<Reason>,
     /// The warnings about untested versions that were reported.
-    version_warnings: BTreeSet<String>,
+    version_warnings: BTreeSet<Message>,
 }
 
 impl Watcher {
@@ -163,7 +164,7 @@ impl Watcher {
     }
 
     /// Looks at the cluster once. `tell` gets a sentence whenever something has changed that an operator should know.
-    pub async fn observe(&mut self, cluster: &dyn Cluster, lock: &dyn JoinLock, tell: &(dyn Fn(String) + Sync)) -> Look {
+    pub async fn observe(&mut self, cluster: &dyn Cluster, lock: &dyn JoinLock, tell: &(dyn Fn(Message) + Sync)) -> Look {
         let ready = match self.find_ready(cluster, lock, tell).await {
             Ok(ready) => ready,
             // A second cluster with the same id has not replaced this one, and is a reason for the watcher's alerts.
@@ -173,8 +174,8 @@ impl Watcher {
                 self.full_look_at = None;
                 if self.last_error.replace(error.reason) != Some(error.reason) {
                     let is_split = error.reason == Reason::ClusterIdMismatch;
-                    let hint = if is_split { format!("; run {}", runner!("status")) } else { String::new() };
-                    tell(format!("cannot read the cluster, trying again until it answers: {error}{hint}"));
+                    let hint = if is_split { message!("; run {}", runner!(Status)) } else { Message::default() };
+                    tell(message!("cannot read the cluster, trying again until it answers: {error}{}", hint));
                 }
                 return Look::Unreachable;
             }
@@ -183,7 +184,7 @@ impl Watcher {
             return Look::Unreachable;
         }
         if self.last_error.take().is_some() {
-            tell("the cluster answers again".to_owned());
+            tell("the cluster answers again".into());
         }
 
         let Some(learner) = ready else { return Look::Nothing };
@@ -232,7 +233,7 @@ impl Watcher {
     }
 
     /// Looks for a voter that has been absent for too long and may lose its place, and calls [`Self::set_lost`].
-    pub async fn find_lost(&mut self, absent: &mut Absent, cluster: &dyn Cluster, tell: &(dyn Fn(String) + Sync)) {
+    pub async fn find_lost(&mut self, absent: &mut Absent, cluster: &dyn Cluster, tell: &(dyn Fn(Message) + Sync)) {
         let voters = self.replaceable();
         absent.find(cluster, &self.known, &self.list, &voters).await;
         self.protected.retain(|id| absent.has(*id));
@@ -243,7 +244,7 @@ impl Watcher {
             if let Some(now) = absent.presence(voter.id)
                 && self.presence.insert(voter.id, now).unwrap_or(Presence::Answers) != now
             {
-                tell(format!("{} {}", voter.label(), absent.describe(now)));
+                tell(message!("{} {}", voter.label(), absent.describe(now)));
             }
             if !absent.has(voter.id) {
                 self.left_alone.remove(&voter.id);
@@ -287,17 +288,17 @@ impl Watcher {
 
     /// Sets the voter that is lost, or `None` if there is none. It does not count as a voter any more, so a learner may
     /// take its place. `tell` gets a sentence about each new one.
-    pub fn set_lost(&mut self, voter: Option<Member>, tell: &(dyn Fn(String) + Sync)) {
+    pub fn set_lost(&mut self, voter: Option<Member>, tell: &(dyn Fn(Message) + Sync)) {
         let before = self.lost.take().map(|(before, _)| before.id);
         self.lost = voter.map(|voter| (voter, Some(Moment::present())));
         let Some((lost, _)) = self.lost.as_ref().filter(|(lost, _)| before != Some(lost.id)) else { return };
         let (who, voters) = (lost.label(), self.list.voters().count());
         tell(if self.makes_way().is_some() {
-            format!("{who} is down, and makes way for the next learner that is ready")
+            message!("{who} is down, and makes way for the next learner that is ready")
         } else if voters < self.wanted.voters {
-            format!("{who} is down; the next learner that is ready becomes a voter beside it")
+            message!("{who} is down; the next learner that is ready becomes a voter beside it")
         } else {
-            format!("{who} is down, and is not replaced, as the cluster has {voters} voters")
+            message!("{who} is down, and is not replaced, as the cluster has {voters} voters")
         });
     }
 
@@ -348,7 +349,7 @@ impl Watcher {
         &mut self,
         cluster: &dyn Cluster,
         lock: &dyn JoinLock,
-        tell: &(dyn Fn(String) + Sync),
+        tell: &(dyn Fn(Message) + Sync),
     ) -> Result<Option<MemberView>> {
         if self.is_unchanged(cluster).await {
             // A voter that did not answer at the last full look may be needed for the next.
@@ -363,13 +364,13 @@ impl Watcher {
         if let Some(highest) = self.highest.find_setback(cluster, view.membership_endpoint()?).await? {
             let alert = explain_setback(highest);
             if self.setback.is_none() {
-                tell(format!("{}; {}", alert.message, alert.hints.join("; ")));
+                tell(message!("{}; {}", alert.message, Message::join(&alert.hints, "; ")));
             }
             (self.setback, self.full_look_at) = (Some((view.list(), alert)), None);
             return Ok(None);
         }
         if self.setback.take().is_some() {
-            tell("the cluster has its revision again".to_owned());
+            tell("the cluster has its revision again".into());
         }
         self.full_look_at = Some(Moment::present());
         (self.known, self.cluster) = (view.endpoints(), Some(view.cluster_id));
@@ -428,12 +429,12 @@ impl Watcher {
     }
 
     /// Takes the learners of this list. Returns whether one of them needs a closer look.
-    async fn update_learners(&mut self, list: &MemberList, tell: &(dyn Fn(String) + Sync)) -> bool {
+    async fn update_learners(&mut self, list: &MemberList, tell: &(dyn Fn(Message) + Sync)) -> bool {
         if self.list.members.is_empty() {
             let unknown =
                 |except: &&Selector| !except.needs_node() && !list.members.iter().any(|member| except.names(member));
             for except in self.wanted.except.iter().filter(unknown) {
-                tell(format!(
+                tell(message!(
                     "the exception {except} is no member's name or id yet; a Node's label is given as label:{except}"
                 ));
             }
@@ -475,7 +476,7 @@ impl Watcher {
         &mut self,
         member: &Member,
         max_age: Duration,
-        tell: &(dyn Fn(String) + Sync),
+        tell: &(dyn Fn(Message) + Sync),
     ) -> std::result::Result<(), LeftAlone> {
         let Err(why) = self.selection.node_allows(member, max_age).await else {
             self.left_alone.remove(&member.id);
@@ -483,7 +484,7 @@ impl Watcher {
         };
         if self.left_alone.insert(member.id, discriminant(&why)) != Some(discriminant(&why)) {
             let down = if member.voter() { "a voter that is down, and is " } else { "" };
-            tell(format!("{}: {down}{why}", member.label()));
+            tell(message!("{}: {down}{}", member.label(), why.describe()));
         }
         Err(why)
     }
@@ -491,6 +492,6 @@ impl Watcher {
 
 fn explain_setback(highest: u64) -> Problem {
     Problem::new(format!("the watcher changes nothing: the cluster's revision is below {highest}, which it has had before"))
-        .hint(format!("a second cluster with the same id may answer, so run {} on each node", runner!("status")))
+        .hint(message!("a second cluster with the same id may answer, so run {} on each node", runner!(Status)))
         .hint("if you have restored a snapshot on purpose, restart the watcher")
 }

@@ -53,6 +53,7 @@ fn pair(text: &str) -> Result<(String, String), String> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     use runner_policy::chosen_plugin::ChosenPlugin;
     use runner_policy::defaults::Defaults;
 
@@ -64,9 +65,9 @@ mod tests {
 
     #[test]
     fn bad_settings_say_what_and_where() {
-        insta::assert_snapshot!(args("steady-sync=[1]").to_request().unwrap().read(&Defaults::built_in()).unwrap_err().message, @r#"--plugin-settings: steady-sync: the settings must be a JSON object, for example {"maxLag": 10}"#);
-        insta::assert_snapshot!(args("steady-sync={").to_request().unwrap().read(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: steady-sync: not JSON: EOF while parsing an object at line 1 column 1");
-        insta::assert_snapshot!(args("steady={}").to_request().unwrap().read(&Defaults::built_in()).unwrap_err().message, @"--plugin-settings: there is no plugin steady");
+        insta::assert_snapshot!(args("steady-sync=[1]").to_request().unwrap().read(&Defaults::built_in()).unwrap_err().message.plain(), @r#"--plugin-settings: steady-sync: the settings must be a JSON object, for example {"maxLag": 10}"#);
+        insta::assert_snapshot!(args("steady-sync={").to_request().unwrap().read(&Defaults::built_in()).unwrap_err().message.plain(), @"--plugin-settings: steady-sync: not JSON: EOF while parsing an object at line 1 column 1");
+        insta::assert_snapshot!(args("steady={}").to_request().unwrap().read(&Defaults::built_in()).unwrap_err().message.plain(), @"--plugin-settings: there is no plugin steady");
     }
 
     #[test]

@@ -57,7 +57,7 @@ impl ScenarioArgs {
     /// Reports the end of the test of `tested`. A test that could not run gets a JUnit file too, so that CI does not
     /// show that of an earlier one.
     pub(crate) fn finish(&self, tested: &Path, reports: Result<Vec<Report>, Failure>, context: &Context) -> CommandResult {
-        let written = self.write_junit(&tested.display().to_string(), &reports);
+        let written = self.write_junit(&tested.display().to_string(), &reports, context);
         let reports = reports.map_err(|failure| written.clone().err().unwrap_or(failure))?;
         show_summary(&reports, context);
         written?;
@@ -70,12 +70,12 @@ impl ScenarioArgs {
         path.ancestors().find_map(|above| Some(above.canonicalize().ok()?.join(path.strip_prefix(above).ok()?)))
     }
 
-    fn write_junit(&self, name: &str, reports: &Result<Vec<Report>, Failure>) -> Result<(), Failure> {
+    fn write_junit(&self, name: &str, reports: &Result<Vec<Report>, Failure>, context: &Context) -> Result<(), Failure> {
         let Some(path) = &self.junit else { return Ok(()) };
         output_file::JUNIT.check_replaceable(path)?;
         let document = match reports {
             Ok(reports) => scenario::format_junit(name, reports),
-            Err(failure) => scenario::format_junit_error(name, failure),
+            Err(failure) => scenario::format_junit_error(name, failure, &context.renderer),
         };
         let write = || {
             path.parent().map_or(Ok(()), std::fs::create_dir_all)?;

@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_policy::store::{STORE_VARIABLE, StoreFolder};
@@ -72,7 +72,7 @@ impl StoreArgs {
         let folder = self.folder(defaults)?;
         let none = || Failure::bad_input(format!("there is no plugin store at {}", folder.display()));
         Store::open(&folder)?.ok_or_else(|| {
-            none().hint(format!("create it with {}, or give another one with --store", runner!("plugin add SOURCE")))
+            none().hint(message!("create it with {}, or give another one with --store", runner!(PluginAdd, "SOURCE")))
         })
     }
 

@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Subcommand;
+use runner_core::message::{Message, Renderer};
 use runner_core::pipeline::{Failure, Outcome};
+use runner_core::{Problem, message};
 use runner_launch::blocking;
 use runner_node::member::NodeMember;
 use runner_node::member::certificates::read_members;
@@ -110,7 +112,7 @@ fn print_entries(entries: &[Entry], ca_files: &BTreeSet<PathBuf>, is_changed: bo
     let cas: BTreeMap<_, _> =
         ca_files.iter().filter_map(|path| Some((path.to_string_lossy(), pki::end_of(path).ok()?))).collect();
     if context.global.output == Output::Json {
-        let certificates: Vec<Value> = entries.iter().map(convert_to_json).collect();
+        let certificates: Vec<Value> = entries.iter().map(|entry| convert_to_json(entry, &context.renderer)).collect();
         let cas: Vec<Value> = cas.iter().map(|(file, end)| json!({ "file": file, "notAfter": end })).collect();
         let _ = context
             .printer
@@ -137,8 +139,9 @@ fn format_row(entry: &Entry) -> [String; 3] {
     [entry.path.display().to_string(), end.map_or_else(|| "-".to_owned(), |end| end.to_string()), result]
 }
 
-fn convert_to_json(entry: &Entry) -> Value {
-    let problems = entry.problems.iter().map(|problem| json!({ "message": problem.message, "hints": problem.hints }));
+fn convert_to_json(entry: &Entry, renderer: &dyn Renderer) -> Value {
+    let render = |problem: &Problem| json!({ "message": renderer.render(&problem.message), "hints": renderer.render_all(&problem.hints) });
+    let problems = entry.problems.iter().map(render);
     json!({
         "file": entry.path.to_string_lossy(),
         "issuedByRunner": entry.before.map(|before| before.is_own),
@@ -157,10 +160,10 @@ fn print_problems(entries: &[Entry], is_dry_run: bool, context: &Context) -> boo
 
     let mut printed = BTreeSet::new();
     for problem in entries.iter().flat_map(|entry| &entry.problems).filter(|problem| printed.insert(&problem.message)) {
-        let problem = context.commands.complete_problem(problem);
-        match is_dry_run {
-            true => context.printer.print_warning(&format!("{}; {}", problem.message, problem.hints.join("; "))),
-            false => context.printer.print_error(&problem.message, &problem.hints),
+        if is_dry_run {
+            context.print_warning(message!("{}; {}", problem.message, Message::join(&problem.hints, "; ")));
+        } else {
+            context.renderer.print_error(problem, context.printer);
         }
     }
     !printed.is_empty()

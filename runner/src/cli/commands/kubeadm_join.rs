@@ -53,14 +53,14 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
 async fn join_node(args: &Args, secrets: &Secrets, context: &Context) -> CommandResult {
     let mut join = JoinRequest { is_for_kubeadm: true, ..args.join.to_request()? };
     args.line.check(join.kubeadm.config.is_some())?;
-    context.commands.defer_to(Installer::Kubeadm);
+    context.renderer.defer_to(Installer::Kubeadm);
     let mut implied = args.line.apply_to(&mut join)?;
     // Before kubeadm changes the node, and before the arguments are shown.
     join.cluster.trust.check_user()?;
     let (documents, discovery) = read_documents(&args.line, &join)?;
     let program = Program::inspect(&args.kubeadm).await?;
     if program.is_untested() {
-        context.print_warning(&format!(
+        context.print_warning(format!(
             "kubeadm {} is not tested with this runner; it reports the same phases as 1.{NEWEST}",
             program.version
         ));
@@ -73,7 +73,7 @@ async fn join_node(args: &Args, secrets: &Secrets, context: &Context) -> Command
     let member = join.member.resolve(&layered(&defaults, &documents), join.cluster.trust.plain)?;
     let mut own = args.line.remove_from(own_arguments(typed_words(context)));
     if let Some(chosen) = &member.chosen_address {
-        context.printer.say(&chosen.to_finding().message);
+        context.say(chosen.to_finding().message);
         if !own.iter().any(|word| word.starts_with("--advertise-address")) {
             implied.push(format!("--advertise-address={}", chosen.ip));
         }
@@ -111,7 +111,7 @@ async fn join_node(args: &Args, secrets: &Secrets, context: &Context) -> Command
     signals::begin();
     join.warn_if_insecure(context);
     let state = join.cluster.locate_state(&defaults)?.member(&member.planned.name);
-    let context = Context { defaults, commands: context.commands.with_flags(&implied), ..context.clone() };
+    let context = Context { defaults, renderer: context.renderer.with_flags(&implied), ..context.clone() };
     let order = NodeOrder {
         purpose: args.purpose.resolve(),
         secrets,

@@ -70,11 +70,9 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
             peer.member.label()
         ));
     }
-    let mut forecasts = forecasts(situation.without(&down), &links, &args.changes(&view)?);
-    let commands = context.commands.for_run(&endpoints, &request.trust.trust(&context.defaults));
-    for fix in forecasts.iter_mut().filter_map(|forecast| forecast.fix.as_mut()) {
-        *fix = commands.complete(fix);
-    }
+    let renderer = context.renderer.for_run(&endpoints, &request.trust.trust(&context.defaults));
+    let forecasts = forecasts(situation.without(&down), &links, &args.changes(&view)?);
+    let forecasts = Vec::from_iter(forecasts.into_iter().map(|forecast| forecast.render(&renderer)));
     let shown = match context.global.output {
         Output::Text => fit_lines(&plan::text(&forecasts, context.printer.stdout.style), context.printer.stdout.width),
         Output::Json => format!("{:#}", plan::json(&forecasts)),

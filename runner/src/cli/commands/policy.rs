@@ -7,16 +7,17 @@ use clap::Subcommand;
 use runner_capabilities::OfflineProvider;
 use runner_config::grants::http::list_blocked_addresses;
 use runner_config::policy::{Gate, PassedOver, PolicyFile, schema};
-use runner_core::Problem;
 use runner_core::change::{Change, ChangeKind};
-use runner_core::event::{Event, EventKind};
+use runner_core::code::Code;
+use runner_core::event::{Event, EventKind, RenderingSink};
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Mode};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::requirement::PolicyId;
-use runner_core::runner;
 use runner_core::terms::Word as _;
 use runner_core::text::one_line;
-use runner_host::{DOUBT_CODE, EARLIER_PIN_CODE, Loading, Plugins, Role};
+use runner_core::{Problem, message, runner};
+use runner_host::{Loading, Plugins, Role};
 use runner_node::workflows::policy_edit::PolicyEditor;
 use runner_policy::chosen_plugin::ChosenPlugin;
 use runner_policy::defaults::Defaults;
@@ -126,7 +127,7 @@ pub(crate) async fn run(command: Command, context: &Context) -> CommandResult {
         Command::Require(args) => return require::run(*args, context).await,
         Command::Schema => serde_json::to_string_pretty(&schema()).unwrap_or_default(),
         Command::Check { file, store } => {
-            let checked = check(file, store.open(&context.defaults)?, &context.defaults).await?;
+            let checked = check(file, store.open(&context.defaults)?, context).await?;
             checked.warnings.iter().for_each(|warning| context.printer.print_warning(warning));
             match context.global.output {
                 Output::Text => checked.text(),
@@ -184,7 +185,7 @@ fn read_policy(
 ) -> Result<(PolicyFile, Vec<ChosenPlugin>, PolicyId), Failure> {
     if let Some(reference) = parse_artifact(&path)? {
         return Err(Failure::bad_input("this command takes a policy's file, and not its reference")
-            .hint(format!("{} verifies and checks a signed policy", runner!("policy pull {reference}"))));
+            .hint(message!("{} verifies and checks a signed policy", runner!(PolicyPull, reference))));
     }
     let file = PolicyFile::read(&absolute(path)).map_err(Failure::bad_input)?;
     let mut mandatory = Mandatory::of(defaults, store)?;
@@ -196,11 +197,11 @@ fn read_policy(
     Ok((file, chosen, id))
 }
 
-async fn check(path: PathBuf, store: Option<Store>, defaults: &Defaults) -> Result<Checked, Failure> {
-    let (file, chosen, id) = read_policy(path, store.as_ref(), defaults)?;
+async fn check(path: PathBuf, store: Option<Store>, context: &Context) -> Result<Checked, Failure> {
+    let (file, chosen, id) = read_policy(path, store.as_ref(), &context.defaults)?;
     let other = |PassedOver { kind, line }: &PassedOver| format!("{kind} (line {line})");
     let passed_over = file.passed_over.iter().map(other).collect();
-    let mut checked = check_plugins(id, file.path.clone(), &chosen, defaults).await?;
+    let mut checked = check_plugins(id, file.path.clone(), &chosen, None, context).await?;
     checked.warnings.extend(find_short_timeout(&file, &chosen));
     Ok(Checked { passed_over, ..checked })
 }
@@ -212,14 +213,15 @@ async fn check_obtained(obtained: &Obtained, context: &Context) -> Result<Checke
         policy.applied.id.clone(),
         policy.applied.file.clone(),
         &policy.list_checkable_plugins(),
-        &context.defaults,
+        None,
+        context,
     )
     .await?;
     if let Some(secrets) = &obtained.missing_secrets {
-        context.print_warning(&format!("this machine lacks {secrets}, which every node and watcher needs"));
+        context.print_warning(format!("this machine lacks {secrets}, which every node and watcher needs"));
     } else {
         for refusal in checked.list_refusals() {
-            context.print_warning(&format!("this machine cannot use the policy: {refusal}"));
+            context.print_warning(format!("this machine cannot use the policy: {refusal}"));
         }
     }
     Ok(checked)
@@ -229,12 +231,16 @@ async fn check_plugins(
     id: PolicyId,
     file: PathBuf,
     chosen: &[ChosenPlugin],
-    defaults: &Defaults,
+    grant_hint: Option<Message>,
+    context: &Context,
 ) -> Result<Checked, Failure> {
+    let defaults = &context.defaults;
     let told = Arc::new(Buffer::default());
     let configs = chosen.iter().map(|plugin| plugin.config(&defaults.distribution)).collect::<Result<_, _>>()?;
     let provider = Arc::new(OfflineProvider::default());
-    let loaded = Plugins::load(configs, Loading::new(defaults.plugin_cache(), provider.clone(), told.clone()));
+    let sink = Arc::new(RenderingSink::new(Arc::new(context.renderer.clone()), told.clone()));
+    let loaded =
+        Plugins::load(configs, Loading { grant_hint, ..Loading::new(defaults.plugin_cache(), provider.clone(), sink) });
     loaded.ready().await.map_err(Failure::bad_input)?;
     refuse_mistakes(&loaded).await?;
     let events = told.events();
@@ -246,7 +252,7 @@ async fn check_plugins(
     warnings.extend(list_blocked_grants(chosen));
     for event in &events {
         if let EventKind::Finding { code, message, remedy, .. } = &event.kind
-            && [EARLIER_PIN_CODE, DOUBT_CODE].contains(&code.as_str())
+            && [Code::BuiltinUpgraded.name(), Code::RuleDoubtful.name()].contains(&code.as_str())
         {
             warnings.push(remedy.as_ref().map_or(message.clone(), |remedy| format!("{message}; {remedy}")));
         }

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use runner_core::diagnosis::USUAL_BUMP;
 use runner_core::pipeline::Failure;
-use runner_node::host::Host as _;
 use runner_node::member::installer::Installer;
 use runner_node::workflows::recover;
 use runner_node::workflows::recover::Order;
@@ -91,7 +90,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let trust = args.trust.to_request();
     trust.check()?;
     if let Some(kubeadm @ Installer::Kubeadm) = Installer::detect(&context.defaults) {
-        context.commands.defer_to(kubeadm);
+        context.renderer.defer_to(kubeadm);
     }
     let order = Order {
         name: args.name,
@@ -118,7 +117,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
 }
 
 fn confirm(proposal: &Proposal, yes: bool, context: &Context) -> Result<(), Failure> {
-    proposal.warnings.iter().for_each(|warning| context.warn(warning));
+    proposal.warnings.iter().for_each(|warning| context.print_warning(warning));
     proposal.summary.iter().for_each(|line| context.say_cleaned(line));
     match yes.then_some(true).or_else(|| confirmed("Make the new cluster?")) {
         Some(true) => Ok(()),

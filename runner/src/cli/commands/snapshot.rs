@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use runner_core::diagnosis::choose_snapshot_source;
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_policy::paths::absolute;
 use runner_report::human;
 
@@ -54,8 +54,8 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
                 "{} is no action of this command, which only saves",
                 args.file.display()
             ))
-            .hint(format!("to save a snapshot, run {}", runner!("snapshot FILE")))
-            .hint(format!("to see what a restore would do, run {}", runner!("recover --snapshot FILE --dry-run"))));
+            .hint(message!("to save a snapshot, run {}", runner!(Snapshot, "FILE")))
+            .hint(message!("to see what a restore would do, run {}", runner!(Recover, "--snapshot", "FILE", "--dry-run"))));
         }
     };
     signals::begin();

@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
+use runner_core::message::Message;
 use runner_core::pipeline::Severity;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_node::member::seal::describe_seals;
 use runner_node::state::unfinished::{Run, find_unfinished};
 
@@ -58,18 +59,18 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let folder = args.state.resolve(&context.defaults)?;
     let (runs, unreadable) = find_unfinished(&folder);
     describe_seals(&folder, &context.defaults).iter().for_each(|seal| context.printer.print_warning(seal));
-    unreadable.iter().for_each(|failure| context.printer.print_warning(&failure.message));
+    unreadable.iter().for_each(|failure| context.printer.print_warning(&context.render(&failure.message)));
     if args.watch {
         return watch::run(&args, context).await;
     }
     let is_json = context.global.output == Output::Json;
     for run in runs.iter().filter(|_| !is_json) {
-        context.printer.print_warning(&context.commands.complete(&describe_run(run)));
+        context.printer.print_warning(&context.render(&describe_run(run)));
     }
 
     let inquiry = Inquiry::prepare(args.cluster.to_request(&args.state), context).await.inspect_err(|failure| {
         if is_json {
-            let known = serde_json::json!({ "error": failure.message, "unfinishedRuns": runs });
+            let known = serde_json::json!({ "error": context.render(&failure.message), "unfinishedRuns": runs });
             let _ = context.printer.data(&format!("{known:#}"));
         }
     })?;
@@ -102,18 +103,18 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     }
 }
 
-fn describe_run(Run { member, run, is_recovery, .. }: &Run) -> String {
+fn describe_run(Run { member, run, is_recovery, .. }: &Run) -> Message {
     match is_recovery {
         true => {
-            format!(
+            message!(
                 "the recovery of {member} (run {run}) is unfinished: unless it still runs, {} finishes it",
-                runner!("resume")
+                runner!(Resume)
             )
         }
-        false => format!(
+        false => message!(
             "the join of {member} (run {run}) is unfinished: {} continues it, {} undoes it",
-            runner!("resume"),
-            runner!("rollback")
+            runner!(Resume),
+            runner!(Rollback)
         ),
     }
 }

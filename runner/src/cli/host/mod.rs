@@ -5,10 +5,12 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::oracle::Forecast;
+use runner_core::code::Code;
+use runner_core::message::{Message, Renderer};
 use runner_core::pipeline::{Failure, Finding, Interrupt, Outcome, Severity};
 use runner_core::run_log::RunLog;
 use runner_node::connection::trust::Trust;
-use runner_node::host::{Backend, Host, Interruptible, Operator, RealBackend, RunOutline, RunReport, Signals};
+use runner_node::host::{Backend, Host, Interruptible, Operator, RealBackend, RunOutline, RunReport, Signals, Tone};
 use runner_node::member::installer::Installer;
 use runner_node::state::MemberState;
 use runner_policy::defaults::Defaults;
@@ -32,16 +34,12 @@ impl Host for Context {
         &RealBackend
     }
 
-    fn say(&self, text: &str) {
-        self.printer.say(&self.commands.complete(text));
-    }
-
-    fn say_cleaned(&self, text: &str) {
-        self.printer.say(&self.printer.stderr.style.clean(&self.commands.complete(text)));
-    }
-
-    fn warn(&self, text: &str) {
-        self.print_warning(text);
+    fn show(&self, tone: Tone, message: Message) {
+        match tone {
+            Tone::Plain => self.say(message),
+            Tone::Cleaned => self.say_cleaned(message),
+            Tone::Warning => self.print_warning(message),
+        }
     }
 
     fn report_findings(&self, findings: &[Finding]) {
@@ -55,27 +53,27 @@ impl Host for Context {
     fn report_policy_notes(&self, notes: &[Finding]) {
         for note in notes {
             match note.severity {
-                Severity::Info if note.code == "no-policy" && self.global.verbose == 0 => {}
-                Severity::Info => self.printer.say(&self.printer.stderr.style.clean(&note.message)),
-                Severity::Warning | Severity::Error => self.printer.print_warning(&note.message),
+                Severity::Info if note.code == Code::NoPolicy && self.global.verbose == 0 => {}
+                Severity::Info => self.say_cleaned(&note.message),
+                Severity::Warning | Severity::Error => self.printer.print_warning(&self.render(&note.message)),
             }
         }
     }
 
     fn report_forecast(&self, forecast: Forecast) {
-        self.printer.say(&plan::text(&[forecast], self.printer.stderr.style));
+        self.printer.say(&plan::text(&[forecast.render(&self.renderer)], self.printer.stderr.style));
     }
 
-    fn report_result(&self, outcome: Outcome, message: String, is_changed: bool) {
+    fn report_result(&self, outcome: Outcome, message: Message, is_changed: bool) {
         print_result(outcome, message, is_changed, self);
     }
 
     fn note_installer(&self, installer: Installer) {
-        self.commands.defer_to(installer);
+        self.renderer.defer_to(installer);
     }
 
     fn bind_commands(&self, problem: &mut Problem, endpoints: &[String], trust: &Trust) {
-        self.commands.for_run(endpoints, trust).bind(problem);
+        self.renderer.for_run(endpoints, trust).bind(problem);
     }
 
     fn announcer(&self) -> Box<dyn Fn(String) + Send + Sync> {
@@ -83,25 +81,25 @@ impl Host for Context {
         Box::new(move |text| printer.say_verbatim(&text))
     }
 
-    fn complete(&self, text: &str) -> String {
-        self.commands.complete(text)
+    fn get_renderer(&self) -> &dyn Renderer {
+        &self.renderer
     }
 
-    fn complete_problem(&self, problem: &Problem) -> Problem {
-        self.commands.complete_problem(problem)
+    fn get_outside_renderer(&self) -> Arc<dyn Renderer> {
+        Arc::new(self.renderer.for_outside())
     }
 
     fn keep_record(&self, state: &MemberState, log: &RunLog) {
         if let Some(traces) = self.telemetry.start_traces(&self.defaults.distribution, self.printer) {
             let spans = traces.create_sink(None);
-            for event in &log.events {
-                spans.emit(event.clone());
+            for event in log.render(&self.renderer.for_outside()) {
+                spans.emit(event);
             }
         }
         let path = state.record_file(&log.run);
-        let document = RunRecord::of_events(&log.events);
+        let document = RunRecord::of_events(&log.render(&self.renderer));
         if let Err(error) = document.write(&path) {
-            self.warn(&format!("the run's record could not be written to {}: {error}", path.display()));
+            self.print_warning(format!("the run's record could not be written to {}: {error}", path.display()));
         }
     }
 

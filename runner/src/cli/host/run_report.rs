@@ -7,7 +7,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use runner_core::event::{Event, EventSink};
+use runner_core::event::EventSink;
+use runner_core::message::{Message, Renderer};
 use runner_devkit::recording::FileRecorder;
 use runner_host::{CallRecord, Recorder};
 use runner_node::host::{RunOutline, RunReport};
@@ -18,7 +19,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use crate::cli::invocation::context::Context;
-use crate::cli::invocation::printed_commands::PrintedCommands;
+use crate::cli::invocation::renderer::CommandRenderer;
 use crate::cli::invocation::stopwatch;
 use crate::cli::print::output::Readers;
 
@@ -28,9 +29,9 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// The output and the files of one run.
 pub(super) struct TerminalReport {
     printer: Printer,
-    commands: PrintedCommands,
-    /// The same commands for readers outside this node.
-    outside_commands: PrintedCommands,
+    renderer: CommandRenderer,
+    /// The same renderer for readers outside this node.
+    outside_renderer: CommandRenderer,
     readers: Readers,
     recorder: Arc<LateRecorder>,
     folder: PathBuf,
@@ -42,9 +43,9 @@ impl TerminalReport {
         RunOutline { plan, trust, state, earlier_setup, has_policy }: RunOutline<'_>,
         context: &Context,
     ) -> Self {
-        let mut commands = context.commands.for_run(&plan.endpoints, trust);
+        let mut renderer = context.renderer.for_run(&plan.endpoints, trust);
         if let Some(setup) = earlier_setup {
-            commands.restore(setup, has_policy);
+            renderer.restore(setup, has_policy);
         }
         let recorder = LateRecorder {
             path: state.recording_file(&plan.run),
@@ -55,9 +56,9 @@ impl TerminalReport {
         };
         Self {
             printer: context.printer,
-            readers: Readers::new(context, &commands),
-            outside_commands: commands.for_outside(),
-            commands,
+            readers: Readers::new(context, &renderer),
+            outside_renderer: renderer.for_outside(),
+            renderer,
             recorder: Arc::new(recorder),
             folder: state.folder().to_owned(),
             record: state.record_file(&plan.run),
@@ -66,16 +67,16 @@ impl TerminalReport {
 }
 
 impl RunReport for TerminalReport {
-    fn get_sink(&self) -> Arc<dyn EventSink> {
+    fn get_sink(&self) -> Arc<dyn EventSink<Message>> {
         Arc::clone(&self.readers.sink)
     }
 
-    fn add_outside_reader(&self, reader: Arc<dyn EventSink>) -> Arc<dyn EventSink> {
-        Arc::new(Fanout(vec![self.get_sink(), self.outside_commands.before(reader)]))
+    fn add_outside_reader(&self, reader: Arc<dyn EventSink>) -> Arc<dyn EventSink<Message>> {
+        Arc::new(Fanout(vec![self.get_sink(), self.outside_renderer.before(reader)]))
     }
 
-    fn complete_for_outside(&self, event: Event) -> Event {
-        self.outside_commands.complete_event(event)
+    fn get_outside_renderer(&self) -> Arc<dyn Renderer> {
+        Arc::new(self.outside_renderer.clone())
     }
 
     fn get_warning_count(&self) -> Arc<AtomicUsize> {
@@ -98,7 +99,7 @@ impl RunReport for TerminalReport {
     }
 
     fn store_flags(&self, setup: &mut Value) {
-        self.commands.store(setup);
+        self.renderer.store(setup);
     }
 
     fn flush(&self) {

@@ -7,7 +7,7 @@ use clap::parser::ValueSource;
 use clap::{ArgMatches, Command};
 use runner_config::profile::ProfileFile;
 use runner_core::pipeline::Failure;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_policy::defaults::Defaults;
 use runner_policy::distribution::Distribution;
 use runner_policy::paths::absolute;
@@ -41,9 +41,9 @@ fn in_force(distribution: &Distribution, named: Option<PathBuf>, machine: &Path)
                 named.display(),
                 distribution.title()
             );
-            Err(Failure::bad_input(text).hint(format!(
+            Err(Failure::bad_input(text).hint(message!(
                 "omit --profile and unset RUNNER_PROFILE; {} prints the active defaults",
-                runner!("profile show")
+                runner!(ProfileShow)
             )))
         }
         (Some(named), _) => ProfileFile::read(&absolute(named)).map(Some).map_err(Failure::bad_input),
@@ -114,6 +114,8 @@ fn given(command: &Command, matches: &ArgMatches, name: &str) -> Option<String> 
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
     use crate::cli::Cli;
     use clap::CommandFactory;
@@ -128,7 +130,7 @@ mod tests {
         let profile = profile(&format!("[[banned]]\nflag = \"{flag}\"\nreason = \"acme says so\"\n"));
         let mut command = Cli::command();
         let matches = command.try_get_matches_from_mut(["runner"].iter().chain(args)).unwrap();
-        refuse_banned(&profile, &command, &matches).map_or_else(|f| f.problem.message, |()| "accepted".to_owned())
+        refuse_banned(&profile, &command, &matches).map_or_else(|f| f.message.plain(), |()| "accepted".to_owned())
     }
 
     #[test]
@@ -164,7 +166,7 @@ mod tests {
         assert_eq!(name(&bare, None, &machine), Ok(Some("machine".to_owned())));
         assert_eq!(name(&bare, None, Path::new("/no/such/file")), Ok(None));
         assert_eq!(name(&own, None, &machine), Ok(Some("own".to_owned())));
-        insta::assert_snapshot!(name(&own, Some(Path::new("x.toml")), &machine).unwrap_err(), @"--profile x.toml: acme-join 1.2 has a built-in profile, which cannot be replaced");
+        insta::assert_snapshot!(name(&own, Some(Path::new("x.toml")), &machine).unwrap_err().plain(), @"--profile x.toml: acme-join 1.2 has a built-in profile, which cannot be replaced");
         assert_eq!(name(&own.replaceable(), Some(&named), &machine), Ok(Some("named".to_owned())));
     }
 }

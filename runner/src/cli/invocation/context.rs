@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use runner_core::message::{Message, Renderer as _};
 use runner_core::pipeline::Failure;
 use runner_policy::defaults::Defaults;
 use runner_report::{ColorChoice, Printer};
 
 use super::exit_status::ExitStatus;
-use super::printed_commands::PrintedCommands;
+use super::renderer::CommandRenderer;
 use super::telemetry::Telemetry;
 
 /// Options of every subcommand.
@@ -41,7 +42,7 @@ pub(crate) struct Context {
     pub(crate) global: Global,
     pub(crate) printer: Printer,
     pub(crate) defaults: Defaults,
-    pub(crate) commands: PrintedCommands,
+    pub(crate) renderer: CommandRenderer,
     pub(crate) telemetry: Telemetry,
     pub(crate) tally: Arc<Tally>,
 }
@@ -57,9 +58,24 @@ pub(crate) struct Tally {
 
 impl Context {
     /// Prints a warning outside a run, with this invocation's flags in its commands. The summary of the next run counts it.
-    pub(crate) fn print_warning(&self, text: &str) {
+    pub(crate) fn print_warning(&self, message: impl Into<Message>) {
         self.tally.early_warnings.fetch_add(1, Ordering::Relaxed);
-        self.printer.print_warning(&self.commands.complete(text));
+        self.printer.print_warning(&self.render(&message.into()));
+    }
+
+    /// Prints a message to stderr, with this invocation's flags in its commands.
+    pub(crate) fn say(&self, message: impl Into<Message>) {
+        self.printer.say(&self.render(&message.into()));
+    }
+
+    /// Does the same for a message that has other people's words in it: it becomes one line without control characters.
+    pub(crate) fn say_cleaned(&self, message: impl Into<Message>) {
+        self.printer.say(&self.printer.stderr.style.clean(&self.render(&message.into())));
+    }
+
+    /// Returns the message as text, with this invocation's flags in its commands.
+    pub(crate) fn render(&self, message: &Message) -> String {
+        self.renderer.render(message)
     }
 }
 

@@ -5,7 +5,7 @@ pub(crate) mod context;
 pub(crate) mod core_files;
 pub(crate) mod exit_status;
 pub(crate) mod output_file;
-pub(crate) mod printed_commands;
+pub(crate) mod renderer;
 pub(crate) mod signals;
 pub(crate) mod stopwatch;
 pub(crate) mod telemetry;

@@ -98,7 +98,7 @@ impl Telemetry {
             let is_for_collector = file.path().extension().is_some_and(|extension| extension == "prom");
             let finished = FinishedCommand { name: command, exit_status, duration: began.elapsed() };
             let written = match output_file::METRICS.check_replaceable(file.path()) {
-                Err(failure) if !is_for_collector => Err(std::io::Error::other(failure.problem.message)),
+                Err(failure) if !is_for_collector => Err(std::io::Error::other(failure.message.quote())),
                 _ => file.write(&finished),
             };
             if let Err(error) = written {

@@ -6,16 +6,16 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use runner_core::Problem;
+use runner_core::code::Code;
 use runner_core::event::{EndDetails, Event, EventKind, EventSink, FailureFields};
+use runner_core::message::{Message, Renderer as _};
 use runner_core::pipeline::{Failure, Outcome, Severity};
-use runner_core::refusal::Code;
 use runner_report::printer::has_printed_data;
 use runner_report::{ColorChoice, Json, Printer};
 use serde_json::json;
 
 use crate::cli::invocation::context::{Output, Tally};
-use crate::cli::invocation::printed_commands::PrintedCommands;
+use crate::cli::invocation::renderer::CommandRenderer;
 
 /// The subcommands whose JSON is a stream of events.
 const STREAMING_SUBCOMMANDS: [&str; 10] =
@@ -26,23 +26,23 @@ pub(crate) struct FailurePrinter {
     pub(crate) printer: Printer,
     pub(crate) output: Output,
     pub(crate) subcommand: String,
-    pub(crate) commands: PrintedCommands,
+    pub(crate) renderer: CommandRenderer,
     pub(crate) tally: Arc<Tally>,
 }
 
-/// Gives the last event of a failed run its code and its commands. It must get the events while their commands are still marked.
+/// Gives the last event of a failed run its code and its commands.
 pub(super) struct FailureObserver {
-    commands: PrintedCommands,
+    renderer: CommandRenderer,
     tally: Arc<Tally>,
     /// A run reports a refusal as a finding, right before it ends.
     refusal: Mutex<Option<Code>>,
-    inner: Arc<dyn EventSink>,
+    inner: Arc<dyn EventSink<Message>>,
 }
 
 impl FailurePrinter {
     pub(crate) fn print(&self, error: &Failure) {
-        let Problem { hints, .. } = self.commands.complete_problem(error);
-        self.printer.print_error(&self.commands.complete(&error.write_headline()), &hints);
+        let (headline, hints) = (self.renderer.render(&error.write_headline()), self.renderer.render_all(&error.hints));
+        self.printer.print_error(&headline, &hints);
         self.print_json(error);
     }
 
@@ -52,8 +52,8 @@ impl FailurePrinter {
             return;
         }
         let fields =
-            FailureFields { code: error.name_code(), commands: self.commands.list_suggested(&error.message, &error.hints) };
-        let Problem { message, hints } = self.commands.complete_problem(error);
+            FailureFields { code: error.name_code(), commands: self.renderer.list_suggested(&error.message, &error.hints) };
+        let (message, hints) = (self.renderer.render(&error.message), self.renderer.render_all(&error.hints));
         let (outcome, exit_status) = (error.outcome, error.outcome.exit_status());
         if !STREAMING_SUBCOMMANDS.contains(&self.subcommand.as_str()) {
             let document = json!({
@@ -86,30 +86,30 @@ pub(crate) fn print_usage_json(error: &clap::Error, words: &[OsString], program:
         printer: Printer::detect(ColorChoice::Never),
         output: Output::Json,
         subcommand: words.into_iter().find(|word| program.find_subcommand(word).is_some()).unwrap_or_default().to_owned(),
-        commands: PrintedCommands::default(),
+        renderer: CommandRenderer::default(),
         tally: Arc::default(),
     };
     printer.print_json(&Failure::bad_input(reason.split_whitespace().collect::<Vec<_>>().join(" ")));
 }
 
 impl FailureObserver {
-    pub(super) fn new(commands: PrintedCommands, tally: Arc<Tally>, inner: Arc<dyn EventSink>) -> Self {
-        Self { commands, tally, refusal: Mutex::default(), inner }
+    pub(super) fn new(renderer: CommandRenderer, tally: Arc<Tally>, inner: Arc<dyn EventSink<Message>>) -> Self {
+        Self { renderer, tally, refusal: Mutex::default(), inner }
     }
 }
 
-impl EventSink for FailureObserver {
-    fn emit(&self, mut event: Event) {
+impl EventSink<Message> for FailureObserver {
+    fn emit(&self, mut event: Event<Message>) {
         match &mut event.kind {
             EventKind::Finding { source, severity: Severity::Error, code, .. } if source == "runner" => {
-                *self.refusal.lock() = Code::from_name(code);
+                *self.refusal.lock() = Code::find_refusal(code);
             }
             EventKind::RunFinished { outcome, exit_status, message, hints, details, .. } => {
                 self.tally.is_changed.fetch_or(details.changed, Ordering::Relaxed);
                 if *exit_status != 0 {
                     let refusal = self.refusal.lock().take().filter(|_| *outcome == Outcome::CheckRefused);
                     let code = refusal.map_or(outcome.name(), Code::name);
-                    details.failure = Some(FailureFields { code, commands: self.commands.list_suggested(message, hints) });
+                    details.failure = Some(FailureFields { code, commands: self.renderer.list_suggested(message, hints) });
                 }
             }
             _ => {}

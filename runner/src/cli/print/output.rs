@@ -7,29 +7,31 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use runner_core::event::{EndDetails, Event, EventKind, EventSink};
+use runner_core::message;
+use runner_core::message::Message;
 use runner_core::pipeline::{Finding, Outcome, Severity};
 use runner_report::{Background, Fanout, Json, RunRecord};
 
 use super::failure::FailureObserver;
 use crate::cli::invocation::context::{Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
-use crate::cli::invocation::printed_commands::PrintedCommands;
+use crate::cli::invocation::renderer::CommandRenderer;
 
 /// How long a stuck reader may delay the end of the command.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// Holds events back until the run has started. Plugins are loaded earlier, and may log before the run's first event.
 struct StartFirst {
-    readers: Arc<dyn EventSink>,
+    readers: Arc<dyn EventSink<Message>>,
     /// The events that came too early, or `None` once the run has started.
-    early: Mutex<Option<Vec<Event>>>,
+    early: Mutex<Option<Vec<Event<Message>>>>,
     warnings: Arc<AtomicUsize>,
 }
 
 /// The readers of one run.
 pub(crate) struct Readers {
     /// The sink that receives the run's events.
-    pub(crate) sink: Arc<dyn EventSink>,
+    pub(crate) sink: Arc<dyn EventSink<Message>>,
     /// How many warnings were shown since the previous run.
     pub(crate) warnings: Arc<AtomicUsize>,
     record: Arc<RunRecord>,
@@ -38,7 +40,7 @@ pub(crate) struct Readers {
 
 impl Readers {
     /// Creates the readers that the command line asks for.
-    pub(crate) fn new(context: &Context, commands: &PrintedCommands) -> Self {
+    pub(crate) fn new(context: &Context, renderer: &CommandRenderer) -> Self {
         let background = Arc::new(match context.global.output {
             Output::Json => Background::spawn(Json::stdout().of_cluster(context.printer.cluster)),
             Output::Text => Background::for_people(&context.printer, context.global.verbose > 0),
@@ -46,9 +48,9 @@ impl Readers {
         let record = Arc::new(RunRecord::new());
         let sink = Fanout(vec![background.clone() as Arc<dyn EventSink>, record.clone()]);
         let exporters = Fanout(context.telemetry.create_sinks(&context.defaults.distribution, context.printer).collect());
-        let (here, outside) = (commands.before(Arc::new(sink)), commands.for_outside().before(Arc::new(exporters)));
+        let (here, outside) = (renderer.before(Arc::new(sink)), renderer.for_outside().before(Arc::new(exporters)));
         let both = Arc::new(Fanout(vec![here, outside]));
-        let readers = Arc::new(FailureObserver::new(commands.clone(), Arc::clone(&context.tally), both));
+        let readers = Arc::new(FailureObserver::new(renderer.clone(), Arc::clone(&context.tally), both));
         let warnings = Arc::new(AtomicUsize::new(context.tally.early_warnings.swap(0, Ordering::Relaxed)));
         let sink = Arc::new(StartFirst { readers, early: Mutex::new(Some(Vec::new())), warnings: Arc::clone(&warnings) });
         Self { sink, warnings, record, background }
@@ -67,7 +69,8 @@ impl Readers {
 }
 
 /// Reports the success of a command that needed no run. In JSON it ends like one.
-pub(crate) fn print_result(outcome: Outcome, message: String, is_changed: bool, context: &Context) {
+pub(crate) fn print_result(outcome: Outcome, message: impl Into<Message>, is_changed: bool, context: &Context) {
+    let message = context.render(&message.into());
     context.printer.say(&context.printer.stderr.style.clean(&message));
     context.tally.is_changed.fetch_or(is_changed, Ordering::Relaxed);
     if context.global.output == Output::Json {
@@ -94,20 +97,18 @@ pub(crate) fn print_dry_run(message: &str, context: &Context) -> ExitStatus {
 
 /// Reports findings that belong to no run. In JSON they are the same events as a run's.
 pub(crate) fn print_findings(findings: &[Finding], context: &Context) {
-    for Finding { severity, code, message, remedy, member } in findings.iter().cloned() {
+    for finding in findings {
         if context.global.output == Output::Text {
-            let remedy = remedy.map(|remedy| format!("; {remedy}")).unwrap_or_default();
-            context.print_warning(&context.printer.stderr.style.clean(&format!("{message}{remedy} [{code}]")));
-            continue;
+            let said = Message::join([&finding.message].into_iter().chain(&finding.remedy), "; ");
+            context.print_warning(message!("{} [{}]", said, finding.code));
+        } else {
+            Json::stdout().emit(Event::now(finding.to_event().render(&context.renderer)));
         }
-        let source = "runner".to_owned();
-        let kind = EventKind::Finding { source, severity, code, message, remedy, member, waived: None, monitored: false };
-        Json::stdout().emit(Event::now(kind));
     }
 }
 
-impl EventSink for StartFirst {
-    fn emit(&self, event: Event) {
+impl EventSink<Message> for StartFirst {
+    fn emit(&self, event: Event<Message>) {
         if matches!(event.kind, EventKind::Finding { severity: Severity::Warning, waived: None, monitored: false, .. }) {
             self.warnings.fetch_add(1, Ordering::Relaxed);
         }
@@ -134,7 +135,11 @@ mod tests {
     #[test]
     fn the_run_starts_before_its_plugins_are_loaded() {
         let buffer = Arc::new(Buffer::default());
-        let sink = StartFirst { readers: buffer.clone(), early: Mutex::new(Some(Vec::new())), warnings: Arc::default() };
+        let sink = StartFirst {
+            readers: CommandRenderer::default().before(buffer.clone()),
+            early: Mutex::new(Some(Vec::new())),
+            warnings: Arc::default(),
+        };
         let log = |message: &str| EventKind::PluginLog {
             plugin: "p".to_owned(),
             level: LogLevel::Info,

@@ -20,7 +20,7 @@ pub(crate) fn print_ending(Ending { recovery, is_changed, ended }: Ending, conte
     if recovery.phase == Phase::Recovered {
         print_outcome(&recovery, is_changed, context)?;
     }
-    let commands = context.commands.for_run(&recovery.plan.client_urls, &MemberSetup::decode(&recovery.setup)?.trust);
+    let commands = context.renderer.for_run(&recovery.plan.client_urls, &MemberSetup::decode(&recovery.setup)?.trust);
     ended.map(|()| ExitStatus::Success).map_err(|mut error| {
         commands.bind(&mut error);
         error
@@ -45,7 +45,7 @@ pub(crate) fn print_outcome(recovery: &Recovery, is_changed: bool, context: &Con
             _ if is_kubeadm => JoinMethod::Kubeadm,
             _ => JoinMethod::Runner(&flags),
         };
-        steps.extend(list_next_steps(recovery, method).iter().map(|step| context.commands.complete(step)));
+        steps.extend(list_next_steps(recovery, method).iter().map(|step| context.render(step)));
 
         let already = if is_changed { "" } else { " already" };
         say(&format!("recovered{already}: {name} is the only voter, at {}", recovery.plan.client_urls.join(", ")));

@@ -8,6 +8,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::call_facts::CallFacts;
 use runner_core::event::NullSink;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Mode, Sample, Verdict};
 use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
@@ -50,7 +51,7 @@ async fn one(name: String, component: &Path, cache: &Path, rounds: usize) -> Res
     let config = PluginConfig::new(PluginSource { path: component.to_owned(), name: None });
     let plugins =
         Plugins::load(vec![config], Loading::new(Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink)));
-    plugins.ready().await?;
+    plugins.ready().await.map_err(|problem| anyhow!(problem.message.plain()))?;
     let (view, candidate) = facts::view();
     let window: Arc<[Sample]> = facts::window().into();
     let (mut instances, mut calls) = (Vec::new(), Vec::new());

@@ -4,10 +4,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::call_facts::CallFacts;
 use runner_core::event::NullSink;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Mode, Sample, Verdict};
 use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
@@ -61,7 +62,7 @@ pub(crate) async fn measure(component: &Path, cache: &Path, rounds: usize) -> Re
             let configs = (0..count).map(config).collect();
             let plugins =
                 Plugins::load(configs, Loading::new(Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink)));
-            plugins.ready().await?;
+            plugins.ready().await.map_err(|problem| anyhow!(problem.message.plain()))?;
             let load = micros(began);
             for _ in 0..rounds {
                 let began = Instant::now();

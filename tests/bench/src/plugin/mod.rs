@@ -6,10 +6,11 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::call_facts::CallFacts;
 use runner_core::event::NullSink;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Mode, Sample, Verdict};
 use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
@@ -53,7 +54,7 @@ pub(crate) async fn measure(steady_sync: &Path, cache: &Path, hook: &Path, round
     let config = PluginConfig::new(PluginSource { path: steady_sync.to_owned(), name: None });
     let plugins =
         Plugins::load(vec![config], Loading::new(Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink)));
-    plugins.ready().await?;
+    plugins.ready().await.map_err(|problem| anyhow!(problem.message.plain()))?;
     let (view, candidate) = facts::view();
     let window: Arc<[Sample]> = facts::window().into();
     let python = python();

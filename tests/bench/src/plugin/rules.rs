@@ -4,10 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::call_facts::CallFacts;
 use runner_core::event::NullSink;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Mode, Sample, Verdict};
 use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
@@ -49,7 +50,7 @@ pub(crate) async fn measure(further: &[PathBuf], cache: &Path, rounds: usize) ->
         };
         let plugins =
             Plugins::load(vec![config], Loading::new(Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink)));
-        plugins.ready().await?;
+        plugins.ready().await.map_err(|problem| anyhow!(problem.message.plain()))?;
         all.push((name, plugins, Vec::new()));
     }
     let (view, candidate) = facts::view();
@@ -82,7 +83,7 @@ pub(crate) async fn measure_loading(cache: &Path) -> Result<Vec<RuleCall>> {
                 vec![config.clone()],
                 Loading::new(Some(cache.to_owned()), Arc::new(NoCapabilities), Arc::new(NullSink)),
             );
-            plugins.ready().await?;
+            plugins.ready().await.map_err(|problem| anyhow!(problem.message.plain()))?;
             times.push(micros(began));
         }
         all.extend(Spread::of(times).map(|time| RuleCall { name: format!("rego, loading {count} modules"), time }));

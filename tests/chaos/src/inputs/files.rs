@@ -8,6 +8,7 @@ use std::sync::Arc;
 use runner_config::kubeadm::{NodeFile, NodeKind};
 use runner_config::policy::PolicyFile;
 use runner_config::profile::ProfileFile;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Journal, Launcher};
 use runner_database::contents;
 use runner_harness::repository;
@@ -54,10 +55,10 @@ pub(super) fn kinds(seeds: &Seeds) -> Vec<Kind> {
         }),
         kind("bundle", vec![seeds.bundle.clone()], |p| Loaded::read(p, None, None).map(drop).map_err(|e| e.to_string())),
         kind("component", vec![seeds.component.clone()], |p| {
-            ComponentNames::of("plugin", &fs::read(p).unwrap_or_default()).map(drop).map_err(|e| e.to_string())
+            ComponentNames::of("plugin", &fs::read(p).unwrap_or_default()).map(drop).map_err(|e| e.message.plain())
         }),
         kind("component, compiled", vec![seeds.component.clone()], |p| {
-            runner_host::inspect(p, None).map(drop).map_err(|e| e.to_string())
+            runner_host::inspect(p, None).map(drop).map_err(|e| e.message.plain())
         }),
         kind("certificate", vec![seeds.certificate.clone()], |p| {
             ClientTls { ca: Some(p.to_owned()), ..ClientTls::default() }.load().map(drop).map_err(|e| e.to_string())
@@ -118,5 +119,5 @@ fn wal(file: &Path) -> Result<(), String> {
     let member = MemberConfig { data_dir, ..MemberConfig::default() };
     let launcher = ProcessLauncher::new(ProcessConfig { member, ..ProcessConfig::default() });
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|e| e.to_string())?;
-    runtime.block_on(launcher.data_dir()).map(drop).map_err(|e| e.to_string())
+    runtime.block_on(launcher.data_dir()).map(drop).map_err(|e| e.message.plain())
 }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Finished, Node, SOON, Scratch, Spawned, Stage, Tls, newest, runner_bin, running, spawn_runner};
 use rustix::process::Signal;
 use serde_json::{Value, json};

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use etcd_client::{Client, MemberAddOptions};
 use runner_core::cluster::MemberId;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running};
 use runner_harness::{
     EtcdBinary, RealCluster, Scratch, Tls, etcd_versions, eventually, every_minor, free_port, in_a_process_of_its_own,
@@ -126,7 +127,7 @@ async fn a_member_of_every_version_is_started_found_again_stopped_and_discarded(
         assert!(another.data_size().await > 1000);
         let its = whose((cluster_id, member_id));
         let refused = another.discard_data(&its, REMOVED).await.unwrap_err();
-        assert!(refused.message.contains("the member's etcd is running"), "{refused}");
+        assert!(refused.message.plain().contains("the member's etcd is running"), "{refused:?}");
         // A request to stop another member, of this cluster or of another one, is refused.
         for other in [NOBODY, Identity { member_id: MemberId(member_id + 1), ..its }, Identity { cluster_id: 1, ..its }] {
             let Guarded::NotOurs(theirs) = another.stop(&other).await.unwrap() else { panic!("stopped for {other:?}") };
@@ -282,7 +283,10 @@ async fn a_flag_that_etcd_does_not_know_ends_with_a_sentence() {
         let launcher = ProcessLauncher::new(config);
         // A join asks before it changes the cluster.
         let refused = launcher.preflight().await.unwrap_err();
-        assert!(refused.message.ends_with("refuses an argument: flag provided but not defined: -no-such-flag"), "{refused}");
+        assert!(
+            refused.message.plain().ends_with("refuses an argument: flag provided but not defined: -no-such-flag"),
+            "{refused:?}"
+        );
         launcher.start(&spec).await.unwrap();
         let log = ended(&launcher).await;
         assert!(log.last().unwrap().starts_with("it does not know one of the flags"), "etcd {}: {log:#?}", etcd.version);
@@ -296,7 +300,7 @@ async fn a_value_that_etcd_cannot_read_is_refused_first() {
         let Planned { mut config, .. } = first(&scratch, "n1", &etcd);
         config.member.extra_args = vec!["--max-snapshots=many".to_owned()];
         let refused = ProcessLauncher::new(config).preflight().await.unwrap_err();
-        assert!(refused.message.contains("invalid value \"many\" for flag -max-snapshots"), "{refused}");
+        assert!(refused.message.plain().contains("invalid value \"many\" for flag -max-snapshots"), "{refused:?}");
     }
 }
 
@@ -370,12 +374,12 @@ async fn a_port_in_use_is_said_before_anything_is_written() {
         let other = std::net::TcpListener::bind(taken.strip_prefix("http://").unwrap()).unwrap();
         let launcher = ProcessLauncher::new(config.clone());
         let said = format!("cannot listen on {taken}: the port is in use");
-        assert_eq!(launcher.preflight().await.unwrap_err().message, said);
-        assert_eq!(launcher.start(&spec).await.unwrap_err().message, said);
+        assert_eq!(launcher.preflight().await.unwrap_err().message.plain(), said);
+        assert_eq!(launcher.start(&spec).await.unwrap_err().message.plain(), said);
         assert!(!config.member.data_dir.exists() && !config.log_file.exists());
         drop(other);
         // A child that another test starts has this socket too, until its `exec`.
-        eventually("the port to be free", SOON, async || launcher.preflight().await.map_err(|e| e.message)).await;
+        eventually("the port to be free", SOON, async || launcher.preflight().await.map_err(|e| e.message.plain())).await;
     }
 }
 
@@ -405,7 +409,7 @@ async fn a_supervised_member_gets_the_signals_and_its_end_is_told() {
     let scratch = Scratch::new();
     let Planned { config, spec } = first(&scratch, "n1", &newest());
     let launcher = ProcessLauncher::new(config.clone());
-    assert!(launcher.supervise().await.unwrap_err().message.contains("is not running"));
+    assert!(launcher.supervise().await.unwrap_err().message.plain().contains("is not running"));
     launcher.start(&spec).await.unwrap();
     ids(&spec, &launcher).await;
     // The handlers that the first call has installed catch the signal. It is sent until the second call listens and

@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use etcd_client::GetOptions;
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::running::{end, running_on};
 use runner_harness::{
     Finished, Load, Node, SOON, Scratch, Spawned, Stage, Tls, etcd_versions, eventually, find_etcdutl, newest, of_minor,

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Node, RealCluster, SOON, Spawned, Stage, Tls, guest, minors_of_tier, newest};
 
 fn remove(node: &Node, cluster: &RealCluster, member: &str, yes: bool) -> Command {

@@ -1,6 +1,6 @@
 //! Commands that are run again, as by Ansible or cloud-init.
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Finished, Node, SOON, Scratch, Spawned, Stage, Tls, guest, newest};
 use serde_json::{Value, json};
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{
     EtcdBinary, Finished, RealCluster, SOON, Spawned, Stage, Tls, etcd_versions, eventually, find_etcdutl, free_port,
     metrics, newest, note, of_minor,

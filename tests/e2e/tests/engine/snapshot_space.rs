@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use runner_core::cluster::MemberId;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::Source;
 use runner_etcd::EtcdCluster;
 use runner_harness::{RealCluster, Tls, of_minor};
@@ -33,7 +34,7 @@ async fn a_new_alarm_ends_the_copy_and_an_old_one_does_not() {
     };
     let (saved, ()) = tokio::join!(runner_database::save(&client, &source, &file, &slow_down), raise_alarm);
     let problem = saved.expect_err("the copy goes on after the alarm");
-    assert!(problem.message.contains("NOSPACE") && problem.message.contains("GiB"), "{problem}");
+    assert!(problem.message.plain().contains("NOSPACE") && problem.message.plain().contains("GiB"), "{problem:?}");
     assert!(!file.exists());
 
     runner_database::save(&client, &source, &file, &|_, _| {}).await.expect("a full database can be saved");

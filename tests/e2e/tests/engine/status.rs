@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::running::{end, running_on};
 use runner_harness::{
     Finished, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Tls, eventually, find_etcdutl, free_port, newest,

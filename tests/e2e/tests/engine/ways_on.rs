@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{
     Finished, Node, RealCluster, SOON, Scratch, Spawned, Stage, Tls, eventually, newest, processes_of, running_on,
 };

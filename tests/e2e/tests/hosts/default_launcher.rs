@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{
     Finished, Kubelet, KubeletOptions, SOON, Spawned, Stage, Systemd, Tls, assert_serves, newest, running, running_on,
 };

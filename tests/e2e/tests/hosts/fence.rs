@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::time::Instant;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::running::ended;
 use runner_harness::{
     EtcdBinary, Family, Finished, Host, Network, Node, SOON, Scratch, Spawned, Tls, at_once, eventually, find_etcdutl,

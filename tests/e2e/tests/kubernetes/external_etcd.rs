@@ -1,6 +1,6 @@
 //! An etcd that runs outside of the control-plane nodes.
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{
     ClusterOptions, Family, Finished, KubeApi, Network, Node, RealCluster, SOON, Scratch, Spawned, Stage, Tls,
     in_a_network_of_its_own, newest,

@@ -11,7 +11,8 @@ use runner_config::capabilities::CapabilityProvider;
 use runner_config::grants::{Capability, Grants};
 use runner_core::call_facts::CallFacts;
 use runner_core::event::NullSink;
-use runner_core::pipeline::{FaultKind, Finding, Mode};
+use runner_core::message::testing::Plain as _;
+use runner_core::pipeline::{FaultKind, Mode, PluginFinding};
 use runner_etcd::EtcdCluster;
 use runner_harness::{ClusterOptions, EtcdBinary, RealCluster, Tls, compiled_plugins, facts, guest, newest};
 use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins};
@@ -57,7 +58,7 @@ async fn answers(grants: &Value, asks: Value, live: impl CapabilityProvider + 's
         .remove(0)
         .result
         .unwrap();
-    findings.into_iter().map(|Finding { message, .. }| message).collect()
+    findings.into_iter().map(|PluginFinding { message, .. }| message).collect()
 }
 
 #[tokio::test]
@@ -68,8 +69,8 @@ async fn what_is_not_granted_is_refused_at_load_by_name() {
         let error = load(curious(&grants, json!({})), SystemProvider::default()).ready().await.unwrap_err();
         let name = capability.name();
         let expected = format!("plugin `curious` imports what it was not granted: runner:plugin/{name}@0.1.4");
-        assert_eq!(error.message, expected);
-        assert!(error.hints[0].contains(&format!("for example: {name}: ")), "{:?}", error.hints);
+        assert_eq!(error.message.plain(), expected);
+        assert!(error.hints[0].plain().contains(&format!("for example: {name}: ")), "{:?}", error.hints);
     }
     let error = load(curious(&json!({}), json!({})), SystemProvider::default()).ready().await.unwrap_err();
     assert_eq!(error.hints.len(), Capability::GRANTABLE.len() + 1, "{:?}", error.hints);
@@ -123,7 +124,11 @@ async fn a_secret_that_is_not_there_is_found_out_before_anything_is_changed() {
         grants["secrets"] = json!({ "token": source });
         let error = load(curious(&grants, json!({})), SystemProvider::default()).ready().await.unwrap_err();
         let begin = "plugin `curious` has an invalid grant: the secret \"token\" cannot be used: ";
-        assert!(error.message.starts_with(begin) && error.message.contains(said), "{}", error.message);
+        assert!(
+            error.message.plain().starts_with(begin) && error.message.plain().contains(said),
+            "{}",
+            error.message.plain()
+        );
     }
 }
 

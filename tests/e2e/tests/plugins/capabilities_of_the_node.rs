@@ -10,7 +10,8 @@ use runner_core::Problem;
 use runner_core::call_facts::CallFacts;
 use runner_core::cluster::View;
 use runner_core::event::NullSink;
-use runner_core::pipeline::{Finding, Mode, Newcomer};
+use runner_core::message::testing::Plain as _;
+use runner_core::pipeline::{Mode, Newcomer, PluginFinding};
 use runner_harness::{KubeApi, Scratch, compiled_plugins, guest, write_ca, write_member};
 use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins};
 use serde_json::{Value, json};
@@ -37,7 +38,7 @@ fn prober(grants: Grants, questions: &Value, live: SystemProvider) -> Plugins {
     Plugins::load(vec![config], Loading::new(compiled_plugins(), Arc::new(live), Arc::new(NullSink)))
 }
 
-async fn answers(plugins: &Plugins) -> Vec<Finding> {
+async fn answers(plugins: &Plugins) -> Vec<PluginFinding> {
     let newcomer = Newcomer { name: "n".into(), peer_urls: Vec::new(), client_urls: Vec::new(), version: None };
     plugins
         .check(Mode::Enforce, &CallFacts::default(), &view(), &newcomer)
@@ -160,7 +161,7 @@ async fn a_guest_that_is_granted_too_little_is_refused_at_load_by_name() {
     ] {
         let Problem { message, .. } = prober(grants, &json!([]), SystemProvider::default()).ready().await.unwrap_err();
         for name in missing {
-            assert!(message.contains(name), "{name}: {message}");
+            assert!(message.plain().contains(name), "{name}: {message:?}");
         }
     }
     let enough = Grants { probes: probes(), kubernetes: vec![nodes()], ..Grants::default() };

@@ -13,6 +13,7 @@ use runner_capabilities::SystemProvider;
 use runner_config::capabilities::NoCapabilities;
 use runner_core::call_facts::CallFacts;
 use runner_core::event::{Event, EventKind, NullSink};
+use runner_core::message::testing::WithoutFlags;
 use runner_core::pipeline::{Mode, Verdict};
 use runner_core::terms::Step;
 use runner_devkit::scenario;
@@ -167,7 +168,7 @@ async fn the_metrics_of_0_1_4_still_link_and_answer() {
         "expect": { "verdict": "approve" },
     });
     let case = scenario::of_bytes(Path::new("case.yaml"), case.to_string().as_bytes()).unwrap().remove(0);
-    let report = scenario::play(&case, "case.yaml", &plugin).await;
+    let report = scenario::play(&case, "case.yaml", &plugin, &WithoutFlags).await;
     assert!(report.passed, "{report}");
 }
 
@@ -184,7 +185,7 @@ async fn the_history_of_0_1_3_still_links_and_answers() {
         "expect": { "findings": [{ "message": "remove" }] },
     });
     let case = scenario::of_bytes(Path::new("case.yaml"), case.to_string().as_bytes()).unwrap().remove(0);
-    let report = scenario::play(&case, "case.yaml", &plugin).await;
+    let report = scenario::play(&case, "case.yaml", &plugin, &WithoutFlags).await;
     assert!(report.passed, "{report}");
 }
 

@@ -13,7 +13,10 @@ use runner_core::Problem;
 use runner_core::call_facts::CallFacts;
 use runner_core::cluster::MemberId;
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::pipeline::{Answer, FaultKind, Finding, Mode, Newcomer, PluginFault, Sample, Verdict};
+use runner_core::message::Message;
+use runner_core::message::testing::Plain as _;
+use runner_core::message::testing::WithoutFlags;
+use runner_core::pipeline::{Answer, FaultKind, Mode, Newcomer, PluginFault, PluginFinding, Sample, Verdict};
 use runner_core::terms::Step;
 use runner_devkit::authoring::{Language, Project, build, create};
 use runner_harness::facts::view_of;
@@ -29,8 +32,9 @@ const LONG: Duration = Duration::from_secs(300);
 #[derive(Default)]
 struct Seen(Mutex<Vec<(&'static str, String)>>);
 
-impl EventSink for Seen {
-    fn emit(&self, event: Event) {
+impl EventSink<Message> for Seen {
+    fn emit(&self, event: Event<Message>) {
+        let event = event.render(&WithoutFlags);
         if let EventKind::PluginLog { level, message, .. } = event.kind {
             self.0.lock().unwrap().push((level.name(), message));
         }
@@ -69,7 +73,7 @@ fn stress(settings: Value, limits: Limits) -> (Plugins, Arc<Seen>) {
     load("go-stress", settings, json!({}), limits)
 }
 
-async fn check(plugins: &Plugins, members: u64) -> Answer<Vec<Finding>> {
+async fn check(plugins: &Plugins, members: u64) -> Answer<Vec<PluginFinding>> {
     plugins.check(Mode::Enforce, &CallFacts::default(), &view_of(members), &newcomer()).await.remove(0)
 }
 
@@ -265,18 +269,18 @@ fn code_and_project_file_must_agree() {
     let refusal = |from: &str, to: &str| changed(from, to).1.unwrap_err().message;
     assert_eq!(
         refusal("roles = [\"promotion\"]", "roles = [\"promotion\", \"notifier\"]"),
-        "runner-plugin.toml names the role notifier, but the code never calls plugin.Notifier"
+        "runner-plugin.toml names the role notifier, but the code never calls plugin.Notifier".into()
     );
     assert_eq!(
         refusal("roles = [\"promotion\"]", "roles = [\"notifier\"]"),
-        "the code calls plugin.Promotion, but runner-plugin.toml does not name the role promotion"
+        "the code calls plugin.Promotion, but runner-plugin.toml does not name the role promotion".into()
     );
     assert_eq!(
         refusal("plugin\"\n)", "plugin\"\n\t\"runner.dev/plugin/secrets\"\n)\n\nfunc init() { secrets.Reveal(\"token\") }"),
-        "the code uses runner.dev/plugin/secrets, but runner-plugin.toml does not name the capability secrets"
+        "the code uses runner.dev/plugin/secrets, but runner-plugin.toml does not name the capability secrets".into()
     );
     let broken = refusal("func main() {}", "func main() { nothing }");
-    assert!(broken.starts_with("go failed ("), "{broken}");
+    assert!(broken.plain().starts_with("go failed ("), "{broken:?}");
 
     // If go.mod does not mention the SDK, the build adds the lines for it.
     let (here, built) = changed(
@@ -297,7 +301,7 @@ async fn settings_are_refused_before_anything_happens() {
     ] {
         let (plugins, _) = load("go-caught-up", settings, json!({}), Limits::default());
         let refused = plugins.ready().await.unwrap_err();
-        assert!(refused.message.contains(message), "{}", refused.message);
+        assert!(refused.message.plain().contains(message), "{}", refused.message.plain());
     }
 }
 

@@ -12,6 +12,8 @@ use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, Ho
 use runner_config::grants::Grants;
 use runner_core::call_facts::CallFacts;
 use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::message::Message;
+use runner_core::message::testing::WithoutFlags;
 use runner_core::pipeline::Mode;
 use runner_core::terms::Step;
 use runner_devkit::recording::{self, FileRecorder, Recording};
@@ -192,8 +194,9 @@ impl CapabilityProvider for World {
 #[derive(Default)]
 struct Seen(Mutex<Vec<String>>);
 
-impl EventSink for Seen {
-    fn emit(&self, event: Event) {
+impl EventSink<Message> for Seen {
+    fn emit(&self, event: Event<Message>) {
+        let event = event.render(&WithoutFlags);
         self.0.lock().unwrap().push(serde_json::to_string(&event).unwrap());
     }
 }

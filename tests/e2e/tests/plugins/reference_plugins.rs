@@ -16,7 +16,8 @@ use runner_core::Problem;
 use runner_core::call_facts::CallFacts;
 use runner_core::cluster::View;
 use runner_core::event::{Event, EventKind, NullSink};
-use runner_core::pipeline::{Finding, Mode, Newcomer, Severity, Verdict};
+use runner_core::message::testing::{Plain as _, WithoutFlags};
+use runner_core::pipeline::{Mode, Newcomer, PluginFinding, Severity, Verdict};
 use runner_core::terms::{Outcome, RunKind};
 use runner_devkit::scenario;
 use runner_etcd::EtcdCluster;
@@ -72,13 +73,13 @@ async fn check(
     world: &Arc<dyn CapabilityProvider>,
     view: &Arc<View>,
     newcomer: &Newcomer,
-) -> Result<Vec<Finding>, String> {
-    let plugins = load(config, world).await.unwrap_or_else(|e| panic!("{}", e.message));
+) -> Result<Vec<PluginFinding>, String> {
+    let plugins = load(config, world).await.unwrap_or_else(|e| panic!("{:?}", e.message));
     let answer = plugins.check(Mode::Enforce, &CallFacts::default(), view, newcomer).await.remove(0);
     answer.result.map_err(|fault| fault.message)
 }
 
-fn codes(found: &[Finding]) -> Vec<(Severity, &str)> {
+fn codes(found: &[PluginFinding]) -> Vec<(Severity, &str)> {
     found.iter().map(|f| (f.severity, f.code.as_str())).collect()
 }
 
@@ -89,7 +90,7 @@ fn nothing() -> Arc<dyn CapabilityProvider> {
 #[test]
 fn each_imports_what_it_needs_and_nothing_else() {
     for (plugin, roles, capabilities) in PLUGINS {
-        let seen = inspect(locate(plugin), compiled_plugins().as_deref()).unwrap_or_else(|e| panic!("{}", e.message));
+        let seen = inspect(locate(plugin), compiled_plugins().as_deref()).unwrap_or_else(|e| panic!("{:?}", e.message));
         assert_eq!(seen.refusals, [], "{plugin}");
         assert!(!seen.wasi && seen.checks_settings && seen.missing.is_empty(), "{plugin}: {seen:?}");
         assert_eq!(seen.roles, roles, "{plugin}");
@@ -115,7 +116,7 @@ async fn what_is_not_granted_is_refused_by_name_when_they_are_loaded() {
         match (capabilities.first().filter(|_| plugin != "cel-rules"), loaded) {
             (None, loaded) => assert!(loaded.is_ok(), "{plugin}"),
             (Some(_), Ok(_)) => panic!("{plugin} was loaded without its grants"),
-            (Some(capability), Err(e)) => assert!(e.message.contains(capability), "{plugin}: {}", e.message),
+            (Some(capability), Err(e)) => assert!(e.message.plain().contains(capability), "{plugin}: {}", e.message.plain()),
         }
     }
 }
@@ -123,12 +124,12 @@ async fn what_is_not_granted_is_refused_by_name_when_they_are_loaded() {
 #[tokio::test]
 async fn every_scenario_passes() {
     for (plugin, ..) in PLUGINS {
-        let loaded = StandalonePlugin::load(&locate(plugin), None, None).unwrap_or_else(|e| panic!("{}", e.message));
+        let loaded = StandalonePlugin::load(&locate(plugin), None, None).unwrap_or_else(|e| panic!("{:?}", e.message));
         let file = folder(plugin).join("scenarios").join(format!("{plugin}.yaml"));
         let scenarios = scenario::read(&file).unwrap_or_else(|e| panic!("{e}"));
         assert!(!scenarios.is_empty(), "{}", file.display());
         for scenario in &scenarios {
-            let report = scenario::play(scenario, &file.display().to_string(), &loaded).await;
+            let report = scenario::play(scenario, &file.display().to_string(), &loaded, &WithoutFlags).await;
             assert!(report.passed, "{report}");
         }
     }
@@ -287,7 +288,7 @@ async fn tell(port: u16, settings: Value, scratch: &Scratch) -> Option<String> {
         "secrets": { "url": { "file": secret } },
     });
     let world: Arc<dyn CapabilityProvider> = Arc::new(SystemProvider::default());
-    let plugins = load(config("webhook", settings, grants), &world).await.unwrap_or_else(|e| panic!("{}", e.message));
+    let plugins = load(config("webhook", settings, grants), &world).await.unwrap_or_else(|e| panic!("{:?}", e.message));
     let told = plugins.notify(Mode::Enforce, &CallFacts::default(), &events(), None).await.remove(0).result;
     told.err().map(|fault| format!("{}\n{}", fault.message, fault.log.join("\n")))
 }

@@ -9,6 +9,7 @@ use runner_core::Problem;
 use runner_core::call_facts::CallFacts;
 use runner_core::cluster::{ClusterError, Member, MemberId, MemberView, Reason, View};
 use runner_core::event::NullSink;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Mode, Sample, Verdict};
 use runner_harness::{compiled_plugins, find_guest, guest};
 use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
@@ -133,7 +134,7 @@ async fn every_language_gives_the_same_verdicts() {
     for name in examples().into_iter().chain(["cel-rules"]) {
         for (i, (settings, window, expected)) in cases().into_iter().enumerate() {
             let settings = if name == "cel-rules" { rules(&settings) } else { settings };
-            let plugins = load(name, settings).await.unwrap_or_else(|e| panic!("{name}, case {i}: {e} {:?}", e.hints));
+            let plugins = load(name, settings).await.unwrap_or_else(|e| panic!("{name}, case {i}: {e:?} {:?}", e.hints));
             let answers = plugins.evaluate(Mode::Enforce, &CallFacts::default(), &view, MemberId(3), &window.into()).await;
             assert_eq!(answers[0].result, Ok(expected), "{name}, case {i}");
         }
@@ -158,7 +159,7 @@ async fn every_language_refuses_the_same_settings() {
         for (settings, paths) in &bad {
             let Err(error) = load(name, settings.clone()).await else { panic!("{name} accepts {settings}") };
             for path in paths {
-                let said = format!("{} {}", error.message, error.hints.join(" "));
+                let said = format!("{} {}", error.message.plain(), error.hints.plain().join(" "));
                 assert!(said.contains(path), "{name}, {settings}: {said}");
             }
         }

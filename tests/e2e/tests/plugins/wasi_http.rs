@@ -8,6 +8,8 @@ use runner_capabilities::SystemProvider;
 use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
 use runner_core::call_facts::CallFacts;
 use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::message::Message;
+use runner_core::message::testing::{Plain as _, WithoutFlags};
 use runner_core::pipeline::{FaultKind, Mode, PluginFault};
 use runner_devkit::recording::{self, FileRecorder, Recording};
 use runner_harness::{SOON, Scratch, compiled_plugins, facts, guest};
@@ -21,8 +23,9 @@ const GUEST: &str = "wasi-http-client";
 #[derive(Default)]
 struct Log(Mutex<Vec<String>>);
 
-impl EventSink for Log {
-    fn emit(&self, event: Event) {
+impl EventSink<Message> for Log {
+    fn emit(&self, event: Event<Message>) {
+        let event = event.render(&WithoutFlags);
         if let EventKind::PluginLog { message, .. } = event.kind {
             self.0.lock().unwrap().push(message);
         }
@@ -81,8 +84,8 @@ async fn the_import_needs_the_grant_for_http() {
     let plugins =
         Plugins::load(vec![configure(json!({}), json!([]))], Loading::new(None, Arc::new(SystemProvider::default()), log));
     let error = plugins.ready().await.unwrap_err();
-    assert!(error.message.contains("not granted: wasi:http/outgoing-handler@0.2"), "{error:?}");
-    assert!(error.hints[0].contains("for example: http: "), "{error:?}");
+    assert!(error.message.plain().contains("not granted: wasi:http/outgoing-handler@0.2"), "{error:?}");
+    assert!(error.hints[0].plain().contains("for example: http: "), "{error:?}");
 }
 
 #[tokio::test]

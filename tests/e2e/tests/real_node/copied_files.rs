@@ -1,6 +1,6 @@
 //! Tests of joins on real nodes to which the operator has copied certificates.
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::ControlPlane;
 
 use crate::{NEWEST, begun};

@@ -1,7 +1,7 @@
 //! Tests of control planes that lose a member on purpose or by accident: a node stands by, or takes another one's
 //! place.
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{SOON, eventually};
 
 use crate::{NEWEST, begun};

@@ -3,9 +3,7 @@
 
 use std::time::Duration;
 
-use runner_core::cluster::remedy::Remedy;
 use runner_harness::{ControlPlane, Finished, SOON, Spawned, eventually};
-use runner_simulated::remedies::read_remedies;
 use rustix::process::Signal;
 
 use crate::{NEWEST, begun};
@@ -177,8 +175,7 @@ async fn a_reset_node_says_what_is_unfinished_and_ends_it() {
 
 /// Removes the member that the message says to remove, as `etcdctl` would.
 async fn obey(plane: &ControlPlane, said: &Finished) {
-    let removes = |remedy: Remedy| if let Remedy::RemoveMember { id, .. } = remedy { Some(id.0) } else { None };
-    let id = read_remedies(&said.stderr).into_iter().find_map(removes).unwrap_or_else(|| panic!("{}", text(said)));
+    let id = said.list_advised_removals().into_iter().next().unwrap_or_else(|| panic!("{}", text(said)));
     let mut client = plane.nodes[0].etcd().await.expect("it answers");
     client.member_remove(id).await.expect("it may go");
 }

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::Write;
 
 use etcd_client::GetOptions;
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{ControlPlane, Finished, Load, Parts, RealNode, SOON, eventually, find_etcdutl, newest, runner_bin};
 use rustix::process::Signal;
 

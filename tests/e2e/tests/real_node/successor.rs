@@ -1,6 +1,6 @@
 //! Replaces a working node. Whatever the new node lacks, the cluster keeps a working API.
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{ControlPlane, Finished, Parts, RealNode, SOON, eventually};
 use serde_json::Value;
 

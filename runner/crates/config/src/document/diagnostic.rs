@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use runner_core::Problem;
 use runner_core::invisible::reveal;
+use runner_core::message::Message;
 use runner_core::text::one_line;
 
 /// The most characters of a path or a message that are shown. A sentence about a value of usual length fits.
@@ -31,7 +32,7 @@ pub struct Diagnostic {
     /// What is wrong, in one sentence.
     pub what: String,
     /// What to do about it, one line for each hint.
-    pub hints: Vec<String>,
+    pub hints: Vec<Message>,
 }
 
 impl Location {
@@ -54,7 +55,7 @@ impl Diagnostic {
 
     /// Adds a hint.
     #[must_use]
-    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: impl Into<Message>) -> Self {
         self.hints.push(hint.into());
         self
     }
@@ -78,7 +79,7 @@ impl std::error::Error for Diagnostic {}
 
 impl From<Diagnostic> for Problem {
     fn from(diagnostic: Diagnostic) -> Self {
-        Self { message: diagnostic.to_string(), hints: diagnostic.hints }
+        Self { message: diagnostic.to_string().into(), hints: diagnostic.hints }
     }
 }
 

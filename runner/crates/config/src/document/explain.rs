@@ -2,10 +2,35 @@
 
 use super::nearest::nearest;
 
+/// A key that its mapping does not take.
+pub(crate) struct UnknownKey {
+    given: String,
+    /// The keys that the mapping takes.
+    pub(crate) known: Vec<String>,
+}
+
+impl UnknownKey {
+    /// Returns the key that serde's message `said` is about, or `None` if the mistake is another one.
+    pub(super) fn find(said: &str) -> Option<Self> {
+        let (given, names) = unknown(said, "unknown field ")?;
+        Some(Self { given: given.to_owned(), known: names.into_iter().map(str::to_owned).collect() })
+    }
+
+    /// Whether it is close to a known key.
+    pub(crate) fn is_misspelt(&self) -> bool {
+        nearest(&self.given, self.known.iter().map(String::as_str)).is_some()
+    }
+
+    /// Returns the hint that names the known keys.
+    pub(crate) fn suggest(&self) -> String {
+        choice(&self.given, &Vec::from_iter(self.known.iter().map(String::as_str)))
+    }
+}
+
 /// Returns what is wrong, and a hint if there is one, for serde's message `said`.
 pub(super) fn explain(said: &str) -> (String, Option<String>) {
-    if let Some((given, names)) = unknown(said, "unknown field ") {
-        return (format!("unknown key `{given}`"), Some(choice(given, &names)));
+    if let Some(key) = UnknownKey::find(said) {
+        return (format!("unknown key `{}`", key.given), Some(key.suggest()));
     }
     if let Some((given, names)) = unknown(said, "unknown variant ") {
         return (format!("unknown value `{given}`"), Some(choice(given, &names)));

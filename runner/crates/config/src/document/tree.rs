@@ -6,13 +6,14 @@
 use std::collections::HashSet;
 use std::path::Path;
 
+use runner_core::message::Message;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use serde_path_to_error::Segment;
 
 use super::decode::Decoder;
 use super::diagnostic::{Diagnostic, Location};
-use super::explain::explain;
+use super::explain::{UnknownKey, explain};
 
 /// A value and its place.
 #[derive(Clone, Debug, PartialEq)]
@@ -97,16 +98,19 @@ impl Node {
         self.decode_or_unknown(file).map_err(|(diagnostic, _)| *diagnostic)
     }
 
-    /// Like [`decode`](Self::decode). The error also says whether the mistake is an unknown key.
-    pub(crate) fn decode_or_unknown<T: DeserializeOwned>(&self, file: &Path) -> Result<T, (Box<Diagnostic>, bool)> {
+    /// Like [`decode`](Self::decode). The error also has the unknown key, if that is the mistake.
+    pub(crate) fn decode_or_unknown<T: DeserializeOwned>(
+        &self,
+        file: &Path,
+    ) -> Result<T, (Box<Diagnostic>, Option<UnknownKey>)> {
         serde_path_to_error::deserialize(Decoder(self)).map_err(|error| {
-            let (what, hint) = explain(&error.inner().to_string());
-            let at_key = what.starts_with("unknown key");
-            let mut diagnostic = Diagnostic::of_file(file, what).at(self.find(error.path(), at_key));
+            let said = error.inner().to_string();
+            let ((what, hint), unknown) = (explain(&said), UnknownKey::find(&said));
+            let mut diagnostic = Diagnostic::of_file(file, what).at(self.find(error.path(), unknown.is_some()));
             let path = error.path().to_string();
             diagnostic.path = if path == "." { String::new() } else { path };
-            diagnostic.hints.extend(hint);
-            (Box::new(diagnostic), at_key)
+            diagnostic.hints.extend(hint.map(Message::from));
+            (Box::new(diagnostic), unknown)
         })
     }
 

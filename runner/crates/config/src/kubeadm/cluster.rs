@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use runner_core::runner;
+use runner_core::{message, runner};
 
 use super::certificates::CertificateSettings;
 use super::environment;
@@ -98,9 +98,9 @@ impl ClusterDocument {
         let etcd = keys.etcd.unwrap_or_default();
         if etcd.external.is_some() {
             let what = "this cluster uses external etcd, but runner reads this configuration only for members on control-plane nodes";
-            return Err(reader.at(document, &["etcd", "external"], what).hint(format!(
+            return Err(reader.at(document, &["etcd", "external"], what).hint(message!(
                 "run {} on the new etcd host itself, without this file; kubeadm joins this node without etcd",
-                runner!("join --endpoints …").elsewhere()
+                runner!(Join, "--endpoints", "…").on_new_node()
             )));
         }
         let gates = keys.feature_gates.unwrap_or_default();

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use runner_core::runner;
+use runner_core::{message, runner};
 
 use super::keys;
 use super::quantities::{self, GoDuration};
@@ -123,10 +123,8 @@ impl NodeDocument {
         let mut diagnostic = Diagnostic::of_file(file, what).at(self.dry_run?);
         diagnostic.path = "dryRun".to_owned();
         Some(
-            diagnostic.hint(format!(
-                "to see whether a join would be accepted, run {}; to join, remove `dryRun`",
-                runner!("check")
-            )),
+            diagnostic
+                .hint(message!("to see whether a join would be accepted, run {}; to join, remove `dryRun`", runner!(Check))),
         )
     }
 

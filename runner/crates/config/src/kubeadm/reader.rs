@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use runner_core::message::Message;
 use serde::de::DeserializeOwned;
 
 use super::quantities::GoDuration;
@@ -17,7 +18,7 @@ pub struct Notice {
     /// The message, with its place in the file.
     pub text: String,
     /// What to do about it, one line for each hint.
-    pub hints: Vec<String>,
+    pub hints: Vec<Message>,
 }
 
 /// Reads one file and collects its notices. If `lenient`, a mistake that kubeadm ignores is a notice and not an error.
@@ -48,17 +49,20 @@ impl Reader<'_> {
             self.notices.push(Notice::of(Diagnostic::of_file(self.file, what).at(metadata)));
         }
         if !self.lenient && !is_v1(&document) {
-            return document.decode(self.file).map_err(|mut diagnostic| {
-                // Do not suggest a key that only v1 has.
-                diagnostic.hints.iter_mut().for_each(|hint| *hint = hint.replace(", mergeMethod", ""));
-                diagnostic
+            return document.decode_or_unknown(self.file).map_err(|(mut diagnostic, unknown)| {
+                if let Some(mut key) = unknown {
+                    // Do not suggest a key that only v1 has.
+                    key.known.retain(|known| known != "mergeMethod");
+                    diagnostic.hints = vec![key.suggest().into()];
+                }
+                *diagnostic
             });
         }
         loop {
             match document.decode_or_unknown(self.file) {
                 Ok(decoded) => return Ok(decoded),
-                Err((diagnostic, unknown))
-                    if unknown && (self.lenient || may_be_new(&diagnostic)) && document.remove(&diagnostic) =>
+                Err((diagnostic, Some(key)))
+                    if (self.lenient || may_be_new(&diagnostic.path, key.is_misspelt())) && document.remove(&diagnostic) =>
                 {
                     self.notices.push(Notice::of(Diagnostic { hints: Vec::new(), ..*diagnostic }));
                 }
@@ -133,8 +137,8 @@ impl Reader<'_> {
 
 /// Whether an unknown key may be one that a later kubeadm has added to `v1`, and that the member can
 /// do without: it is not about etcd, and is no misspelling of a known key.
-fn may_be_new(unknown: &Diagnostic) -> bool {
-    !unknown.path.starts_with("etcd") && !unknown.hints.iter().any(|hint| hint.starts_with("did you mean"))
+fn may_be_new(path: &str, is_misspelt: bool) -> bool {
+    !path.starts_with("etcd") && !is_misspelt
 }
 
 impl Notice {

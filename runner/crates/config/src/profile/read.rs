@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use runner_core::runner;
+use runner_core::{message, runner};
 
 use super::certificates::CertificateFiles;
 use super::model::{Profile, name_in_program};
 use crate::document::{Diagnostic, Format, Location, Node};
-use crate::policy::Backup;
-use crate::policy::metrics;
+use crate::policy::{Backup, metrics};
 use crate::{protected_file, trust};
 
 const FORMAT: Format = Format::new("profile");
@@ -156,9 +155,9 @@ impl ProfileFile {
                     .hint("give each plugin its own name: verdicts and policies refer to plugins by name"));
             }
             if plugin.digest.is_none() && name_in_program(&plugin.source).is_none() {
-                return Err(at("digest", format!("the mandatory plugin {name} has no digest")).hint(format!(
+                return Err(at("digest", format!("the mandatory plugin {name} has no digest")).hint(message!(
                     "add the digest that {} prints: it keeps others from replacing the component",
-                    runner!("plugin inspect")
+                    runner!(PluginInspect)
                 )));
             }
             if let Some((key, what)) = plugin.find_mistake() {

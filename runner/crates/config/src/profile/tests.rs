@@ -1,6 +1,7 @@
 use std::path::Path;
 
 use proptest::prelude::*;
+use runner_core::message::testing::Plain as _;
 
 use super::*;
 use runner_core::terms::LauncherKind;
@@ -89,7 +90,9 @@ fn read(text: &str) -> Result<ProfileFile, crate::policy::Diagnostic> {
 fn said(rest: &str) -> String {
     match read(&format!("{HEAD}{rest}")) {
         Ok(_) => "accepted".to_owned(),
-        Err(diagnostic) => std::iter::once(diagnostic.to_string()).chain(diagnostic.hints).collect::<Vec<_>>().join("\n"),
+        Err(diagnostic) => {
+            std::iter::once(diagnostic.to_string()).chain(diagnostic.hints.plain()).collect::<Vec<_>>().join("\n")
+        }
     }
 }
 
@@ -140,12 +143,12 @@ fn mistakes_of_the_text() {
     insta::assert_snapshot!(said("name = \"twice\"\n"), @r##"profile.toml:3:1: not valid TOML: duplicate key"##);
     insta::assert_snapshot!(said("banned = \"--insecure\"\n"), @r##"profile.toml:3:10: banned: expected a list, found string "--insecure""##);
     let head = read("name = \"acme\"\n").unwrap_err();
-    insta::assert_snapshot!(format!("{head}\n{}", head.hints.join("\n")), @r##"
+    insta::assert_snapshot!(format!("{head}\n{}", head.hints.plain().join("\n")), @r##"
     profile.toml:1:1: `apiVersion` is missing
     a profile begins with `apiVersion = "runner.dev/v1alpha1"` and `name = "…"`
     "##);
     let version = read("apiVersion = \"runner.dev/v2\"\nname = \"acme\"\n").unwrap_err();
-    insta::assert_snapshot!(format!("{version}\n{}", version.hints.join("\n")), @r##"
+    insta::assert_snapshot!(format!("{version}\n{}", version.hints.plain().join("\n")), @r##"
     profile.toml:1:14: apiVersion: unknown value `runner.dev/v2`
     did you mean `runner.dev/v1alpha1`?
     "##);

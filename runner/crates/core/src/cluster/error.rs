@@ -5,7 +5,8 @@
 //! `not enough started members` reaches the client as `Unknown`. One message is a prefix of another. So whole messages
 //! are compared, and the code is used only for errors without a message of etcd's.
 
-use crate::{etcdctl, runner};
+use crate::message::Message;
+use crate::{etcdctl, message, runner};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -179,46 +180,42 @@ impl Reason {
 }
 
 /// Returns what an operator can do about an error, or `None` if there is no advice.
-pub fn advice(reason: Reason) -> Option<String> {
-    let advice: &str = match reason {
+pub fn advice(reason: Reason) -> Option<Message> {
+    let advice: Message = match reason {
         Reason::Unreachable | Reason::DeadlineExceeded | Reason::ConnectionLost => {
             "check that the endpoint is a client URL (usually port 2379), that etcd runs there and that no firewall blocks it; an etcd that was started \
-             without a quorum answers no client either"
+             without a quorum answers no client either".into()
         }
         Reason::Tls => {
-            "check --cacert, --cert and --key: the CA must be the one that signed the members' server certificates"
+            "check --cacert, --cert and --key: the CA must be the one that signed the members' server certificates".into()
         }
         Reason::PermissionDenied | Reason::Unauthenticated => {
             "with etcd authentication enabled, membership calls need the root role: give a user with that role (--user), or a client \
-             certificate whose common name is one"
+             certificate whose common name is one".into()
         }
-        Reason::NoLeader | Reason::RequestTimedOut => &format!(
-            "the cluster may have lost its quorum: bring voters back first ({} on their nodes); {} \
-             shows which are missing, and what to do if they are permanently lost",
-            runner!("start").elsewhere(),
-            runner!("status")
-        ),
-        Reason::NoSpace => &format!(
+        Reason::NoLeader | Reason::RequestTimedOut => message!("the cluster may have lost its quorum: bring voters back first ({} on their nodes); {} \
+             shows which are missing, and what to do if they are permanently lost", runner!(Start).elsewhere(), runner!(Status)),
+        Reason::NoSpace => message!(
             "compact and defragment the database, and then disarm the alarm: {} prints the commands",
-            runner!("status")
+            runner!(Status)
         ),
-        Reason::Corrupt => &format!(
+        Reason::Corrupt => message!(
             "a member's data differs from the other members': find that member with etcdctl endpoint hashkv, stop its etcd \
              unless the quorum needs it, remove it, run {}, and join its node again; with only two members, remove neither until you know which one is right",
-            etcdctl!("alarm disarm")
+            etcdctl!(AlarmDisarm)
         ),
-        Reason::TooManyLearners => &format!(
+        Reason::TooManyLearners => message!(
             "the cluster already has a learner, which {} shows: wait until it has joined, or remove it if no join is in progress for it",
-            runner!("status")
+            runner!(Status)
         ),
-        Reason::UnhealthyCluster | Reason::NotEnoughStarted => &format!(
+        Reason::UnhealthyCluster | Reason::NotEnoughStarted => message!(
             "etcd changes its membership only while its voters are connected: {} shows which voters are not",
-            runner!("status")
+            runner!(Status)
         ),
-        Reason::ClusterIdMismatch => "give only endpoints of the intended cluster: --endpoints",
+        Reason::ClusterIdMismatch => "give only endpoints of the intended cluster: --endpoints".into(),
         _ => return None,
     };
-    Some(advice.to_owned())
+    Some(advice)
 }
 
 impl ClusterError {
@@ -234,9 +231,9 @@ impl ClusterError {
     }
 
     /// Returns what an operator can do. Unlike [`advice`], it tells the kinds of TLS failure apart.
-    pub(crate) fn advise(&self) -> Option<String> {
+    pub(crate) fn advise(&self) -> Option<Message> {
         let kind = TLS_ADVICE.iter().find(|(signs, _)| signs.iter().any(|sign| self.message.contains(sign)));
-        kind.filter(|_| self.reason == Reason::Tls).map(|(_, hint)| (*hint).to_owned()).or_else(|| advice(self.reason))
+        kind.filter(|_| self.reason == Reason::Tls).map(|(_, hint)| Message::from(*hint)).or_else(|| advice(self.reason))
     }
 
     /// Whether the change may have been applied although the call failed.

@@ -4,9 +4,9 @@
 use std::fmt;
 
 use super::{Member, MemberId, View, leads_here};
-use crate::printed_command::PrintedCommand;
+use crate::message::{Draft, Message, Only, Part, Piece, PrintedCommand};
 use crate::text::quote_for_shell;
-use crate::{etcdctl, runner};
+use crate::{etcdctl, message, runner};
 
 /// An instruction for the operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,55 +38,22 @@ pub enum Remedy {
     },
 }
 
-/// The condition that must hold before an operator follows a remedy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Only {
-    /// The member's machine or its data is permanently lost.
-    GoneForGood,
-    /// The member list still shows the member as a learner, and no join is in progress for it.
-    NobodyJoins,
-    /// The member list still shows the member as unstarted, and no operator or tool is about to start it.
-    NotStarted,
-    /// The member list shows the member as a learner.
-    Learner,
-    /// No etcd runs from the directory.
-    NotInUse,
-    /// The node was reset, so the rest of the member's data is gone.
-    WasReset,
-    /// The cluster of the run is permanently lost.
-    ClusterGone,
-    /// There is no condition.
-    Always,
-}
-
-impl Only {
-    /// Returns the words that come before the remedy.
-    pub fn clause(self) -> &'static str {
-        match self {
-            Self::GoneForGood => {
-                "if the member's machine or data is permanently lost, not just unreachable from this host: "
-            }
-            Self::NobodyJoins => "if no join is in progress for it, and it is still a learner: ",
-            Self::NotStarted => "if it has still not started, and no operator or tool is about to start it: ",
-            Self::Learner => "if it is still a learner: ",
-            Self::NotInUse => "if no etcd runs from it: ",
-            Self::WasReset => "if this node was reset, and the rest of that member's data is gone: ",
-            Self::ClusterGone => "if the cluster of this run is permanently lost: ",
-            Self::Always => "",
+impl From<Remedy> for Message {
+    fn from(remedy: Remedy) -> Self {
+        match remedy {
+            Remedy::Resume => runner!(Resume).into(),
+            Remedy::Rollback => runner!(Rollback).into(),
+            Remedy::Start => runner!(Start).into(),
+            Remedy::Abandon { only } => message!("{}{}", only, runner!(Rollback, "--abandon")),
+            Remedy::RemoveMember { id, only } => message!("{}{}", only, runner!(Remove, id)),
+            Remedy::MoveAside { path, only } => message!("{}{}", only, Self::from(Part::MoveAside(path))),
         }
     }
 }
 
-impl fmt::Display for Remedy {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Resume => runner!("resume").fmt(f),
-            Self::Rollback => runner!("rollback").fmt(f),
-            Self::Start => runner!("start").fmt(f),
-            Self::Abandon { only } => write!(f, "{}{}", only.clause(), runner!("rollback --abandon")),
-            Self::RemoveMember { id, only } => write!(f, "{}{}", only.clause(), runner!("remove {id}")),
-            Self::MoveAside { path, only } => write!(f, "{}move {path} aside", only.clause()),
-        }
+impl Piece for Remedy {
+    fn write(&self, draft: &Draft, _formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        draft.push(self.clone())
     }
 }
 
@@ -113,29 +80,26 @@ pub enum NewNode<'a> {
 
 /// Returns what to do about a member that is down, with the step that loses nothing first. `status`, the refusals of a join and
 /// `explain` all print these steps. Without a member, the steps have a placeholder.
-pub fn list_steps_for_down_member(member: Option<&Member>, new_node: NewNode<'_>) -> Vec<String> {
+pub fn list_steps_for_down_member(member: Option<&Member>, new_node: NewNode<'_>) -> Vec<Message> {
     let placeholder = || "MEMBER".to_owned();
     let name = member.map_or_else(|| "the member".to_owned(), Member::label);
     let argument = member.map_or_else(placeholder, Member::argument);
     let id = member.map_or_else(placeholder, |member| member.id.to_string());
 
-    let start = format!("if {name} still has its data, run {} on its node", runner!("start").elsewhere());
-    let remove = format!("{}{}", Only::GoneForGood.clause(), runner!("remove {id}"));
+    let start = message!("if {name} still has its data, run {} on its node", runner!(Start).elsewhere());
+    let remove = message!("{}{}", Only::GoneForGood, runner!(Remove, id));
     if member.is_some_and(|member| member.learner) {
         return vec![start, remove];
     }
     let replace = match new_node {
-        NewNode::This => format!("{} on this node instead", runner!("replace {argument}")),
+        NewNode::This => message!("{} on this node instead", runner!(Replace, argument)),
         // The standby holds etcd's only slot for a learner, so no new node could join.
         NewNode::Other(Some(view)) if let Some(standby) = find_standby(view) => {
-            format!(
-                "{}, which gives its vote to the standby",
-                runner!("promote {} --replace {argument}", standby.argument())
-            )
+            message!("{}, which gives its vote to the standby", runner!(Promote, standby.argument(), "--replace", argument))
         }
-        NewNode::Other(view) => format!("{} on a new node", suggest_replacement(&argument, view)),
+        NewNode::Other(view) => message!("{} on a new node", suggest_replacement(&argument, view)),
     };
-    vec![start, format!("if {name} is permanently lost, run {replace}"), format!("without a new node, {remove}")]
+    vec![start, message!("if {name} is permanently lost, run {}", replace), message!("without a new node, {}", remove)]
 }
 
 fn find_standby(view: &View) -> Option<&Member> {
@@ -144,28 +108,31 @@ fn find_standby(view: &View) -> Option<&Member> {
 
 /// Returns the command with which another node takes this member's place.
 pub(crate) fn suggest_replacement(member: &str, view: Option<&View>) -> PrintedCommand {
-    runner!("replace {member}{}", view.map(format_endpoint).unwrap_or_default()).elsewhere()
+    runner!(Replace, member).with_arguments(view.and_then(format_endpoint)).on_new_node()
 }
 
 /// Returns the command with which a node joins this cluster.
 pub(crate) fn suggest_join(view: &View) -> PrintedCommand {
-    runner!("join{}", format_endpoint(view)).elsewhere()
+    runner!(Join).with_arguments(format_endpoint(view)).on_new_node()
 }
 
 /// Returns the flag with a healthy voter's advertised URL. The URL that this machine has used may lead nowhere from another one.
-fn format_endpoint(view: &View) -> String {
+fn format_endpoint(view: &View) -> Option<String> {
     let mut voters: Vec<_> = view.voters().filter(|seen| seen.healthy()).map(|seen| &seen.member).collect();
     voters.sort_by_key(|voter| &voter.name);
     let url = voters.into_iter().flat_map(|voter| &voter.client_urls).min_by_key(|url| leads_here(url));
-    url.map(|url| format!(" --endpoints={}", quote_for_shell(url))).unwrap_or_default()
+    url.map(|url| format!("--endpoints={}", quote_for_shell(url)))
 }
 
 /// Returns the steps that end the alarm NOSPACE, for a cluster at this revision. runner has no command for them.
-pub(crate) fn list_steps_for_full_database(revision: Option<u64>) -> [String; 3] {
+pub(crate) fn list_steps_for_full_database(revision: Option<u64>) -> [Message; 3] {
     let revision = revision.map_or_else(|| "REVISION".to_owned(), |revision| revision.to_string());
     [
-        format!("discard the old revisions: {}", etcdctl!("compact {revision} --physical --command-timeout=10m")),
-        format!("then free their space, one member after another: {}", etcdctl!("defrag --cluster --command-timeout=10m")),
-        format!("then disarm the alarm: {}", etcdctl!("alarm disarm")),
+        message!("discard the old revisions: {}", etcdctl!(Compact, revision, "--physical", "--command-timeout=10m")),
+        message!(
+            "then free their space, one member after another: {}",
+            etcdctl!(Defrag, "--cluster", "--command-timeout=10m")
+        ),
+        message!("then disarm the alarm: {}", etcdctl!(AlarmDisarm)),
     ]
 }

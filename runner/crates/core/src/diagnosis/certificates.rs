@@ -7,10 +7,11 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::survey::Survey;
 use super::{Cause, Diagnosis, Known};
-use crate::clock;
 use crate::cluster::Cluster;
-use crate::runner;
+use crate::code::Code;
+use crate::message::Message;
 use crate::terms::Severity;
+use crate::{clock, message, runner};
 
 /// How long before its end a certificate is reported: time for a planned renewal on every node.
 const NOTICE_PERIOD: SignedDuration = SignedDuration::from_hours(30 * 24);
@@ -25,7 +26,7 @@ pub struct CertificateFile {
     /// Whether it is a CA's.
     pub is_ca: bool,
     /// How its issuer renews it on this node.
-    pub renewal: String,
+    pub renewal: Message,
 }
 
 pub(super) async fn find_expiring(
@@ -52,7 +53,7 @@ pub(super) async fn find_expiring(
     let files = known.certificates.iter().filter_map(|file| {
         let cause = judge_end(&file.path.display().to_string(), file.not_after)?;
         Some(cause.then(match file.is_ca {
-            true => "replace the CA: its certificates stop working with it, even renewed ones".to_owned(),
+            true => Message::from("replace the CA: its certificates stop working with it, even renewed ones"),
             false => file.renewal.clone(),
         }))
     });
@@ -60,23 +61,23 @@ pub(super) async fn find_expiring(
 }
 
 /// Says how to renew another node's certificate, whose issuer is not known here.
-pub(super) fn advise_renewal_on(node: &str) -> String {
-    format!(
+pub(super) fn advise_renewal_on(node: &str) -> Message {
+    message!(
         "run {} on {node} if runner issued the certificate; otherwise renew it with the tool that did, as with \
          `kubeadm certs renew all`",
-        runner!("certs renew").elsewhere()
+        runner!(CertsRenew).elsewhere()
     )
 }
 
 fn judge_end(subject: &str, end: Timestamp) -> Option<Cause> {
     let left = end.duration_since(clock::today());
     if left.is_negative() {
-        return Some(Cause::new(Severity::Error, "certificate-expired", format!("{subject} expired at {end}")));
+        return Some(Cause::new(Severity::Error, Code::CertificateExpired, format!("{subject} expired at {end}")));
     }
     let time = match left.as_hours() {
         hours @ 0..48 => format!("{hours} hours"),
         hours => format!("{} days", hours / 24),
     };
     let message = format!("{subject} expires in {time}, at {end}");
-    (left <= NOTICE_PERIOD).then(|| Cause::new(Severity::Warning, "certificate-expires-soon", message))
+    (left <= NOTICE_PERIOD).then(|| Cause::new(Severity::Warning, Code::CertificateExpiresSoon, message))
 }

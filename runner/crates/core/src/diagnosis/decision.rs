@@ -2,7 +2,7 @@
 
 use super::{Encounter, OriginsError, Relation, Strength, relate};
 use crate::cluster::quorum;
-use crate::refusal::Code;
+use crate::code::Code;
 
 #[cfg(test)]
 mod tests;

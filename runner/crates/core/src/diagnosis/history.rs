@@ -11,6 +11,7 @@ use super::separation::WayBack;
 use super::{Fact, Lineage, RecoveryClient, Separation};
 use crate::cluster::MemberId;
 use crate::human::count_noun;
+use crate::message::Message;
 
 /// How far a member's data reaches, as far as that is known.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -63,7 +64,7 @@ pub struct Comparison {
     /// How many writes those are, if that is known. It is the most that there can be, unless `has_more` is yes.
     pub writes: Option<u64>,
     /// The steps from the cluster back to the member's data. Empty unless the cluster is known to be recovered from the member's.
-    pub steps_back: Vec<String>,
+    pub steps_back: Vec<Message>,
     /// Both sides in words.
     pub description: String,
 }

@@ -10,6 +10,7 @@ use tokio::time::sleep;
 use super::{Cause, Fact, list_names};
 use crate::cluster::oracle::{Change, Forecast, Link, Situation};
 use crate::cluster::{Cluster, Member, MemberId, MemberView, View, quorum};
+use crate::code::Code;
 use crate::terms::Severity;
 
 /// How long a member that has just started may take to connect.
@@ -113,7 +114,7 @@ impl Links {
                 true => format!("{name} and {other_name} have no connection to each other"),
                 false => format!("{name} counts its connection to {other_name} as down, although both work"),
             };
-            let cause = Cause::new(Severity::Warning, "link-missing", message)
+            let cause = Cause::new(Severity::Warning, Code::LinkMissing, message)
                 .about(other.id)
                 .then("let each reach the other's peer URL; etcd's log on their nodes says why they do not")
                 .then(format!("if they do, etcd has missed that the connection is back: restart the etcd of {other_name}, while the others have a quorum"));
@@ -125,7 +126,7 @@ impl Links {
                  URL, as with --listen-client-http-urls",
                 list_names(&self.untold)
             );
-            causes.push(Cause::new(Severity::Info, "links-not-checked", message));
+            causes.push(Cause::new(Severity::Info, Code::LinksNotChecked, message));
         }
         causes
     }

@@ -4,11 +4,13 @@ use futures::future::join_all;
 
 use super::certificates::advise_renewal_on;
 use super::{Cause, list_names};
-use crate::cluster::remedy::{NewNode, Only, Remedy, list_steps_for_down_member, suggest_replacement};
+use crate::cluster::remedy::{NewNode, Remedy, list_steps_for_down_member, suggest_replacement};
 use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, View, quorum};
-use crate::pipeline::Failure;
+use crate::code::Code;
+use crate::message;
+use crate::message::Only;
 use crate::pipeline::removal::refusals::refuse_out_of_reach;
-use crate::pipeline::surely_takes_part;
+use crate::pipeline::{Failure, surely_takes_part};
 use crate::terms::Severity;
 
 /// A member that is not healthy.
@@ -75,7 +77,7 @@ fn explain_silence(view: &View, seen: &MemberView, error: &ClusterError, works: 
         None => format!("this machine cannot reach {name}, and no member tells whether it runs: {error}"),
         Some(false) => {
             let message = format!("{name} is down, and the leader does not hear from it either: {error}");
-            let mut cause = Cause::new(Severity::Warning, "member-down", message);
+            let mut cause = Cause::new(Severity::Warning, Code::MemberDown, message);
             if seen.member.voter() && seen.member.client_urls.is_empty() {
                 cause = cause.then(
                     "if this cluster was restored by hand without that node, do not start its earlier data: remove the member instead",
@@ -85,10 +87,10 @@ fn explain_silence(view: &View, seen: &MemberView, error: &ClusterError, works: 
             return cause;
         }
     };
-    let cause = Cause::new(Severity::Warning, "member-unreachable", message).then(match error.reason {
+    let cause = Cause::new(Severity::Warning, Code::MemberUnreachable, message).then(match error.reason {
         Reason::Tls if error.message.contains("expired") => advise_renewal_on("its node"),
         Reason::Tls => error.advise().unwrap_or_default(),
-        _ => "open the way from this machine to its client port, or add a URL that leads to it to --endpoints".to_owned(),
+        _ => "open the way from this machine to its client port, or add a URL that leads to it to --endpoints".into(),
     });
     if works.is_some() {
         return cause;
@@ -98,9 +100,9 @@ fn explain_silence(view: &View, seen: &MemberView, error: &ClusterError, works: 
 
 fn explain_stall(view: &View, seen: &MemberView, detail: Option<&String>) -> Cause {
     let detail = detail.cloned().unwrap_or_else(|| seen.describe_fault());
-    Cause::new(Severity::Warning, "voter-stalled", format!("{} answers, but {detail}", seen.member.label()))
+    Cause::new(Severity::Warning, Code::VoterStalled, format!("{} answers, but {detail}", seen.member.label()))
         .then("look at its disk, at its link to the leader and at etcd's log on its node")
-        .then(format!(
+        .then(message!(
             "if it does not catch up, run {} on a new node",
             suggest_replacement(&seen.member.argument(), Some(view))
         ))
@@ -108,13 +110,12 @@ fn explain_stall(view: &View, seen: &MemberView, detail: Option<&String>) -> Cau
 
 fn explain_isolation(seen: &MemberView) -> Cause {
     let message = format!("{} answers, but has no leader, while the others have a quorum", seen.member.label());
-    Cause::new(Severity::Warning, "member-cut-off", message)
+    Cause::new(Severity::Warning, Code::MemberCutOff, message)
         .then("let it reach the other members' peer URLs; etcd's log on its node says why it does not")
 }
 
 fn explain_unstarted_learner(seen: &MemberView) -> Cause {
     let urls = seen.member.peer_urls.join(", ");
     let message = format!("the learner {} ({urls}) was added, and has not started yet", seen.member.id);
-    Cause::new(Severity::Info, "learner-not-started", message)
-        .then(Remedy::remove(seen.member.id, Only::NobodyJoins).to_string())
+    Cause::new(Severity::Info, Code::LearnerNotStarted, message).then(Remedy::remove(seen.member.id, Only::NobodyJoins))
 }

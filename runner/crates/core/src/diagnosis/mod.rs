@@ -9,6 +9,8 @@ use serde::Serialize;
 
 use crate::cluster::remedy::list_steps_for_full_database;
 use crate::cluster::{ClusterError, Member, MemberId, MemberList, View};
+use crate::code::Code;
+use crate::message::{Message, Renderer};
 use crate::pipeline::forced::find_forced;
 use crate::pipeline::{Finding, checks};
 use crate::terms::Severity;
@@ -113,17 +115,17 @@ pub struct Diagnosis {
 /// One thing that is wrong.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Cause {
-    /// A stable identifier in kebab-case.
-    pub code: String,
+pub struct Cause<Text = Message> {
+    /// What kind of trouble it is.
+    pub code: Code,
     /// An error affects clients now, and a warning may do so later.
     pub severity: Severity,
     /// The member that it is about, if it is about one.
     pub member: Option<MemberId>,
     /// What is wrong, in one sentence.
-    pub message: String,
+    pub message: Text,
     /// What to do, in order.
-    pub next_steps: Vec<String>,
+    pub next_steps: Vec<Text>,
 }
 
 /// Asks the cluster, and explains its answers.
@@ -144,7 +146,7 @@ pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis 
         checks::alarms(view, None, &mut alarms);
         for alarm in alarms {
             let mut cause = Cause::from(alarm);
-            if cause.code == "alarm-nospace"
+            if cause.code == Code::AlarmNospace
                 && let Some(endpoint) = view.endpoints().first()
                 && cause.member.is_some_and(|id| view.get(id).is_some())
             {
@@ -213,7 +215,7 @@ async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &
 
     let mut causes = outsiders.causes;
     // The steps for a second cluster clean the old nodes, too.
-    if causes.iter().all(|cause| cause.code != "second-cluster") {
+    if causes.iter().all(|cause| cause.code != Code::SecondCluster) {
         let explained: Vec<_> = causes.iter().filter_map(|cause| cause.member).collect();
         causes.extend(old.explain(&returnees, &explained).into_iter().chain(unread));
     }
@@ -221,7 +223,7 @@ async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &
     causes.extend(wrong_urls.into_iter().filter(|cause| !cause.member.is_some_and(is_explained)));
     causes.extend(links.list_causes(&view));
     // The members of a second cluster differ, too, and its steps are others.
-    if causes.iter().all(|cause| cause.code != "second-cluster") {
+    if causes.iter().all(|cause| cause.code != Code::SecondCluster) {
         causes.extend(disagreement::find(cluster, &view).await);
     }
     causes.extend(forcing.into_iter().chain(checks::of_members(&view)).map(Cause::from));
@@ -242,7 +244,7 @@ impl Known {
 impl Diagnosis {
     /// Returns the endpoints for a printed command. The given ones may lead to several clusters whose members have the same ids.
     pub fn choose_endpoints(&self, given: &[String]) -> Vec<String> {
-        let is_doubtful = self.error.is_some() || self.causes.iter().any(|cause| cause.code == "second-cluster");
+        let is_doubtful = self.error.is_some() || self.causes.iter().any(|cause| cause.code == Code::SecondCluster);
         let working = self.view.as_ref().filter(|_| is_doubtful && self.has_quorum == Some(true));
         working.map_or_else(|| given.to_vec(), View::endpoints)
     }
@@ -254,15 +256,21 @@ impl Diagnosis {
 }
 
 impl Cause {
-    fn new(severity: Severity, code: &str, message: String) -> Self {
-        Self { code: code.to_owned(), severity, member: None, message, next_steps: Vec::new() }
+    /// Returns the cause as this renderer's reader gets it.
+    pub fn render(&self, renderer: &dyn Renderer) -> Cause<String> {
+        let (message, next_steps) = (renderer.render(&self.message), renderer.render_all(&self.next_steps));
+        Cause { code: self.code, severity: self.severity, member: self.member, message, next_steps }
+    }
+
+    fn new(severity: Severity, code: Code, message: String) -> Self {
+        Self { code, severity, member: None, message: message.into(), next_steps: Vec::new() }
     }
 
     fn about(self, member: MemberId) -> Self {
         Self { member: Some(member), ..self }
     }
 
-    fn then(mut self, step: impl Into<String>) -> Self {
+    fn then(mut self, step: impl Into<Message>) -> Self {
         self.next_steps.push(step.into());
         self
     }

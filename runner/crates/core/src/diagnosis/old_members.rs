@@ -7,13 +7,13 @@ use futures::future::join_all;
 
 use super::outsiders::describe_leave;
 use super::{Cause, Fact, OriginsError, RecoveryClient};
-use crate::Problem;
 use crate::cluster::{Class, Member, MemberId, MemberList, Reason, Result};
+use crate::code::Code;
+use crate::message::Message;
 use crate::pipeline::Failure;
-use crate::refusal::Code;
-use crate::runner;
 use crate::terms::Severity;
 use crate::text::{one_line, quote_for_shell};
+use crate::{Problem, message, runner};
 
 const MAX_SHOWN_CHARS: usize = 200;
 
@@ -103,9 +103,9 @@ impl OldMembers {
     }
 
     /// Returns the warning for a removal, which may take away the last address at which the old members find the fence.
-    pub fn warn_of_removal(&self) -> Option<String> {
+    pub fn warn_of_removal(&self) -> Option<Message> {
         let cause = self.explain(&[], &[]).pop()?;
-        Some(format!("{}; they stop only while a member answers at an address that they know", cause.message))
+        Some(message!("{}; they stop only while a member answers at an address that they know", cause.message))
     }
 
     /// Lists the old members that are left, one for each address.
@@ -176,13 +176,13 @@ impl OldMembers {
     pub(super) fn explain(&self, running: &[Returnee], explained: &[MemberId]) -> Vec<Cause> {
         let mut causes = Vec::new();
         for Returnee { member, is_old } in running.iter().filter(|found| !explained.contains(&found.member.id)) {
-            let mut cause = Cause::new(Severity::Error, Code::OldMemberRuns.name(), describe_stranger(member, *is_old));
+            let mut cause = Cause::new(Severity::Error, Code::OldMemberRuns, describe_stranger(member, *is_old));
             if *is_old == Fact::Yes {
                 let Problem { message, hints } = self.refuse_running(member).problem;
                 (cause.message, cause.next_steps) = (message, hints);
             } else {
                 cause = cause.then("find out whose that machine is now, and keep this cluster's clients away from it").then(
-                    format!(
+                    message!(
                         "if the old member's data is permanently lost, take it off the list: {}",
                         describe_removal(member)
                     ),
@@ -244,7 +244,7 @@ impl OldMembers {
     fn refuse_running(&self, member: &Member) -> Failure {
         let text = format!("an etcd runs at the address of {}, which a recovery has left behind", describe_old(member));
         Failure::refusal(Code::OldMemberRuns, text)
-            .hint(format!("run {} on that node", describe_leave(&self.endpoint)))
+            .hint(message!("run {} on that node", describe_leave(&self.endpoint)))
             .hint("until then, keep all clients away from that address, because they could see other data there")
     }
 
@@ -255,10 +255,13 @@ impl OldMembers {
         let names = names.join(", ");
         let message =
             format!("since a recovery, nobody has cleaned the nodes of {names}, which could form a second cluster");
-        let removals: Vec<_> = voters.iter().map(|old| format!("{} for {}", describe_removal(old), name(old))).collect();
-        Cause::new(Severity::Warning, "old-members-left", message)
-            .then(format!("power on one of those nodes at a time, and run {} there", describe_leave(&self.endpoint)))
-            .then(format!("only if a node's data is permanently lost, take it off the list: {}", removals.join(", ")))
+        let removals: Vec<_> = voters.iter().map(|old| message!("{} for {}", describe_removal(old), name(old))).collect();
+        Cause::new(Severity::Warning, Code::OldMembersLeft, message)
+            .then(message!("power on one of those nodes at a time, and run {} there", describe_leave(&self.endpoint)))
+            .then(message!(
+                "only if a node's data is permanently lost, take it off the list: {}",
+                Message::join(&removals, ", ")
+            ))
     }
 }
 
@@ -268,7 +271,7 @@ pub(super) fn explain_unread(error: &OriginsError) -> Option<Cause> {
         OriginsError::Later(_) => true,
         OriginsError::Unreadable(error) => matches!(error.reason, Reason::PermissionDenied | Reason::Other),
     };
-    is_lasting.then(|| Cause::new(Severity::Info, "old-members-unknown", OldMembers::describe_unread(error)))
+    is_lasting.then(|| Cause::new(Severity::Info, Code::OldMembersUnknown, OldMembers::describe_unread(error)))
 }
 
 /// Describes what answers at an old member's address, if that is not known to be the old member.
@@ -293,8 +296,8 @@ fn name_for_removal(member: &Member) -> String {
     if member.id == MemberId(0) { get_address(member).to_owned() } else { member.id.to_string() }
 }
 
-fn describe_removal(member: &Member) -> String {
-    runner!("remove {}", quote_for_shell(&name_for_removal(member))).to_string()
+fn describe_removal(member: &Member) -> Message {
+    runner!(Remove, quote_for_shell(&name_for_removal(member))).into()
 }
 
 fn is_known_voter(member: &Member) -> bool {
@@ -319,6 +322,7 @@ fn shares_address(old: &Member, other: &Member) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::message::testing::Plain as _;
 
     #[test]
     fn the_words_are_pinned() {
@@ -331,8 +335,9 @@ mod tests {
             OldMembers { endpoint: "URL".to_owned(), entries: Vec::from([0, 2].map(make_entry)), ..OldMembers::default() };
         let explain = |is_old| old.explain(&[Returnee { member: make_entry(2).member, is_old }], &[]);
         let causes = [Fact::Yes, Fact::No, Fact::Unknown].map(explain).concat();
-        let lines =
-            causes.into_iter().flat_map(|it| [format!("{} [{}]", it.message, it.code)].into_iter().chain(it.next_steps));
+        let lines = causes
+            .into_iter()
+            .flat_map(|it| [format!("{} [{}]", it.message.plain(), it.code)].into_iter().chain(it.next_steps.plain()));
         insta::assert_snapshot!(lines.collect::<Vec<_>>().join("\n"), @r"
         an etcd runs at the address of m2 (http://m2:2380), which a recovery has left behind [old-member-runs]
         run `runner leave --endpoints=URL` on that node

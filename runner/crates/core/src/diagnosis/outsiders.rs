@@ -7,9 +7,11 @@ use super::survey::{Survey, Witness};
 use super::{Cause, Fact, Known, Lineage, Origin, RecoveryClient, Relation, Separation, list_names, relate, second_cluster};
 use crate::cluster::split::Reference;
 use crate::cluster::{MemberId, MemberList, View};
-use crate::runner;
+use crate::code::Code;
+use crate::message::PrintedCommand;
 use crate::terms::Severity;
 use crate::text::quote_for_shell;
+use crate::{message, runner};
 
 /// A member that the fence has stopped logs that its data directory must be removed.
 const KEEP_DATA_STEP: &str =
@@ -56,13 +58,15 @@ pub(super) async fn find(cluster: &dyn RecoveryClient, known: &Known, survey: &S
             }
         } else if let Some(id) = witness.id.filter(|id| told.insert(*id)) {
             let message = format!("{} runs at {}, but is no member of this cluster", witness.label(), witness.url);
-            found.causes.push(explain_former_member(cluster, &reference, &witness.describe(), id, message).await);
+            found.causes.push(
+                explain_former_member(cluster, &reference, &witness.describe(), id, message, known.own == Some(id)).await,
+            );
         }
     }
     if let Some((id, label)) = find_unlisted_own(known, &reference.list).filter(|(id, _)| !told.contains(id)) {
         let message = format!("this node's member, {label}, is no longer in the cluster");
         let ours = known.holdings.as_ref().map(|holdings| holdings.lineage.clone()).unwrap_or_default();
-        found.causes.push(explain_former_member(cluster, &reference, &ours, id, message).await);
+        found.causes.push(explain_former_member(cluster, &reference, &ours, id, message, true).await);
     }
 
     let is_advertised = |url: &String| view.members.iter().any(|seen| seen.member.client_urls.contains(url));
@@ -97,23 +101,19 @@ async fn find_writes_left_behind(
     let writes = comparison.describe_writes();
     let message = format!("this node {writes} that the cluster of {names} lacks: {}", comparison.description);
     let severity = if comparison.has_more == Fact::Yes { Severity::Error } else { Severity::Warning };
-    let mut cause = Cause::new(severity, "writes-left-behind", message).about(own);
+    let mut cause = Cause::new(severity, Code::WritesLeftBehind, message).about(own);
     if !comparison.steps_back.is_empty() {
         let url = quote_for_shell(&reference.endpoint);
-        cause = cause.then(format!(
+        cause = cause.then(message!(
             "if the recovery was meant to give them up, as a restore of a snapshot is, run {}",
-            runner!("leave --ignore-newer --endpoints={url}")
+            runner!(Leave, "--ignore-newer", format!("--endpoints={url}"))
         ));
         cause.next_steps.extend(comparison.steps_back);
     } else {
-        cause = cause.then(format!(
-            "to keep them, stop that cluster's etcd permanently and move its data aside, which gives up its own writes; then run \
-             {} on each node of this member's cluster, and {} here",
-            runner!("start").elsewhere(),
-            runner!("status")
-        ));
+        cause = cause.then(message!("to keep them, stop that cluster's etcd permanently and move its data aside, which gives up its own writes; then run \
+             {} on each node of this member's cluster, and {} here", runner!(Start).elsewhere(), runner!(Status)));
     }
-    cause.next_steps.insert(1, KEEP_DATA_STEP.to_owned());
+    cause.next_steps.insert(1, KEEP_DATA_STEP.into());
     Some(cause)
 }
 
@@ -137,6 +137,7 @@ async fn explain_former_member(
     former: &Lineage,
     id: MemberId,
     message: String,
+    is_own: bool,
 ) -> Cause {
     let theirs = Lineage::from(&reference.list).with_records(cluster, &reference.endpoint).await;
     let leave = match relate(former, &theirs) {
@@ -145,35 +146,36 @@ async fn explain_former_member(
         relation => choose_leave(&reference.endpoint, relation),
     };
     let names = list_names(reference.list.voters());
-    let step = format!("if the cluster of {names} has the data that counts, run {leave} on the former member's node");
-    Cause::new(Severity::Warning, "former-member", message).about(id).then(step)
+    let (leave, node) = if is_own { (leave.here(), "this node") } else { (leave, "the former member's node") };
+    let step = message!("if the cluster of {names} has the data that counts, run {} on {node}", leave);
+    Cause::new(Severity::Warning, Code::FormerMember, message).about(id).then(step)
 }
 
 /// Returns the command that ends a member which the cluster at this URL has removed, or has left behind in a recorded recovery.
-pub(super) fn describe_leave(url: &str) -> String {
-    runner!("leave --endpoints={}", quote_for_shell(url)).elsewhere().to_string()
+pub(super) fn describe_leave(url: &str) -> PrintedCommand {
+    runner!(Leave, format!("--endpoints={}", quote_for_shell(url))).elsewhere()
 }
 
 /// Returns the same for a member with this relation to that cluster. After a restore by hand there is no record, and only the flag
 /// keeps the command from asking the member's old cluster.
-pub(super) fn choose_leave(url: &str, relation: Relation<'_>) -> String {
+pub(super) fn choose_leave(url: &str, relation: Relation<'_>) -> PrintedCommand {
     match relation {
         Relation::Same | Relation::Descendant(Origin { separation: Separation { is_copy: false, .. }, .. }) => {
             describe_leave(url)
         }
-        _ => runner!("leave --after-recovery --endpoints={}", quote_for_shell(url)).elsewhere().to_string(),
+        _ => runner!(Leave, "--after-recovery", format!("--endpoints={}", quote_for_shell(url))).elsewhere(),
     }
 }
 
 fn explain_endpoint(url: &str, fault: &str) -> Cause {
-    Cause::new(Severity::Warning, "endpoint-not-member", format!("the endpoint {url} leads to no member: {fault}"))
+    Cause::new(Severity::Warning, Code::EndpointNotMember, format!("the endpoint {url} leads to no member: {fault}"))
         .then("correct it or take it out of --endpoints, and out of the API servers' --etcd-servers")
 }
 
 fn explain_old_pod(url: &str) -> Cause {
     Cause::new(
         Severity::Info,
-        "endpoint-not-member",
+        Code::EndpointNotMember,
         format!("Kubernetes still has an etcd pod at {url}, which is no member"),
     )
     .then("if that node has left permanently, delete its Node; Kubernetes then deletes the pod within about a minute")

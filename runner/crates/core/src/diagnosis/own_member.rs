@@ -3,10 +3,10 @@
 use super::{Cause, Diagnosis, Known};
 use crate::cluster::View;
 use crate::cluster::remedy::suggest_join;
-use crate::printed_command::{PrintedCommand, render};
-use crate::refusal::Code;
-use crate::runner;
+use crate::code::Code;
+use crate::message::{Message, Place};
 use crate::terms::Severity;
+use crate::{message, runner};
 
 /// This node's etcd, which does not run.
 #[derive(Clone, Debug)]
@@ -23,26 +23,26 @@ pub(super) fn explain(known: &Known, diagnosis: &mut Diagnosis) {
     let working = view.as_ref().filter(|_| *has_quorum == Some(true));
     for cause in causes.iter_mut() {
         let is_own = known.own.is_some() && cause.member == known.own;
-        match (cause.code.as_str(), &known.stopped, working) {
+        match (cause.code, &known.stopped, working) {
             // That fault has the true way on.
-            ("member-down", ..) if is_own && known.has_fatal_fault() => cause.next_steps.clear(),
+            (Code::MemberDown, ..) if is_own && known.has_fatal_fault() => cause.next_steps.clear(),
             // An etcd that exits at each start may be running just now.
-            ("member-down", stopped, Some(view)) if is_own && known.manages_own => {
+            (Code::MemberDown, stopped, Some(view)) if is_own && known.manages_own => {
                 if let Some(stopped) = stopped {
-                    cause.message = stopped.describe();
+                    cause.message = stopped.describe().into();
                 }
                 let start = advise_start(stopped.as_ref().map_or("etcd's log", |stopped| &stopped.log));
-                cause.next_steps = vec![start, format!("if its data is damaged, {}", advise_rejoin(view))];
+                cause.next_steps = vec![start, message!("if its data is damaged, {}", advise_rejoin(view))];
             }
-            ("member-down" | "former-member", ..) if is_own => address_this_node(cause),
-            ("quorum-lost", Some(stopped), _) => cause.message.push_str(&format!("; {}", stopped.describe())),
-            (code, _, Some(view)) if code == Code::DatabaseDamaged.name() => cause.next_steps = vec![advise_rejoin(view)],
+            (Code::MemberDown, ..) if is_own => address_this_node(cause),
+            (Code::QuorumLost, Some(stopped), _) => cause.message.push(format!("; {}", stopped.describe())),
+            (Code::DatabaseDamaged, _, Some(view)) => cause.next_steps = vec![advise_rejoin(view)],
             _ => {}
         }
     }
     // That nobody answers only follows from this node's own fault.
     if view.is_none() {
-        causes.sort_by_key(|cause| cause.code == "cluster-unreachable");
+        causes.sort_by_key(|cause| cause.code == Code::ClusterUnreachable);
     }
 }
 
@@ -50,16 +50,19 @@ impl StoppedMember {
     /// Explains a cluster in which nobody answers.
     pub(super) fn explain_silence(&self, known: &Known) -> Cause {
         let is_alone = known.list.as_ref().is_some_and(|list| list.members.len() == 1);
-        let (recover, start) = (runner!("recover"), runner!("start").elsewhere());
+        let (recover, start) = (runner!(Recover), runner!(Start).elsewhere());
         if is_alone {
-            return Cause::new(Severity::Error, "cluster-unreachable", self.describe())
+            return Cause::new(Severity::Error, Code::ClusterUnreachable, self.describe())
                 .then(advise_start(&self.log))
-                .then(format!("if its data is damaged, run {recover}"));
+                .then(message!("if its data is damaged, run {}", recover));
         }
-        Cause::new(Severity::Error, "cluster-unreachable", format!("no member answers, and {}", self.describe()))
+        Cause::new(Severity::Error, Code::ClusterUnreachable, format!("no member answers, and {}", self.describe()))
             .then(advise_start(&self.log))
-            .then(format!("start the other members, too: {start} on each node; if they run, pass their URLs as --endpoints"))
-            .then(format!("only if this node's data is damaged, and no other member has its data: run {recover}"))
+            .then(message!(
+                "start the other members, too: {} on each node; if they run, pass their URLs as --endpoints",
+                start
+            ))
+            .then(message!("only if this node's data is damaged, and no other member has its data: run {}", recover))
     }
 
     fn describe(&self) -> String {
@@ -70,20 +73,19 @@ impl StoppedMember {
     }
 }
 
-fn advise_start(log: &str) -> String {
-    format!("fix any cause that {log} shows, and run {}", runner!("start"))
+fn advise_start(log: &str) -> Message {
+    message!("fix any cause that {log} shows, and run {}", runner!(Start))
 }
 
-fn advise_rejoin(view: &View) -> String {
-    format!("run {}, and then join this node again: {}", runner!("leave"), suggest_join(view))
+fn advise_rejoin(view: &View) -> Message {
+    message!("run {}, and then join this node again: {}", runner!(Leave), suggest_join(view))
 }
 
 /// Gives the commands this node's flags, except those that are for a new node.
 fn address_this_node(cause: &mut Cause) {
-    let address = |command: &PrintedCommand| {
-        PrintedCommand { is_elsewhere: command.words.starts_with("replace "), ..command.clone() }.to_string()
-    };
-    for step in &mut cause.next_steps {
-        *step = render(step, address).replace("on the former member's node", "on this node");
+    for command in cause.next_steps.iter_mut().flat_map(Message::commands_mut) {
+        if command.place == Place::Elsewhere {
+            command.place = Place::Here;
+        }
     }
 }

@@ -9,10 +9,10 @@ use futures::future::join_all;
 use super::certificates::advise_renewal_on;
 use super::survey::{Survey, Witness, rank_data};
 use super::{Cause, Diagnosis, Known, Presence, RecoveryClient, is_local, list_names};
-use crate::clock;
 use crate::cluster::{Class, ClusterError, Member, MemberList, MemberView, Reason, View};
-use crate::runner;
+use crate::code::Code;
 use crate::terms::Severity;
+use crate::{clock, message, runner};
 
 pub(super) async fn diagnose_stopped(
     cluster: &dyn RecoveryClient,
@@ -166,7 +166,7 @@ fn select_voters<'a>(members: &[(&'a MemberView, Presence)], wanted: impl Fn(&Pr
 
 fn explain_recovery<'a>(members: impl Iterator<Item = &'a Member>) -> Cause {
     let message = format!("the quorum is lost, and a recovery is under way on the node of {}", list_names(members));
-    Cause::new(Severity::Error, "quorum-lost", message)
+    Cause::new(Severity::Error, Code::QuorumLost, message)
         .then("wait for it, and start no other recovery: it prints the next steps")
 }
 
@@ -194,49 +194,49 @@ fn explain_lost_quorum(
     let newest = newest.map(|seen| seen.member.label());
     let step = match (newest, survivors.as_slice()) {
         (Some(name), _) => {
-            format!("{} on the node of {name}, which has the newest data", runner!("recover").elsewhere())
+            message!("{} on the node of {name}, which has the newest data", runner!(Recover).elsewhere())
         }
         (None, [only]) if only.voter() => {
-            format!(
+            message!(
                 "{} on the node of {}, the only voter that runs, unless others have joined while it was down",
-                runner!("recover").elsewhere(),
+                runner!(Recover).elsewhere(),
                 only.label()
             )
         }
-        (None, _) => format!(
+        (None, _) => message!(
             "{} on one node only. The data of {} cannot be compared from here: run {} \
              on each of their nodes, and choose the member with the highest revision, even if a node that sees fewer survivors names itself",
-            runner!("recover --survivor NAME").elsewhere(),
+            runner!(Recover, "--survivor", "NAME").elsewhere(),
             list_names(survivors),
-            runner!("status").elsewhere()
+            runner!(Status).elsewhere()
         ),
     };
     // An etcd that has found no quorum since its start sends no snapshot.
     let saving = match members.iter().any(|(_, presence)| matches!(presence, Presence::Answers(_) | Presence::Serves(_))) {
-        true => format!("run {}", runner!("snapshot --without-quorum FILE")),
-        false => "stop its etcd, and copy its data directory".to_owned(),
+        true => message!("run {}", runner!(Snapshot, "--without-quorum", "FILE")),
+        false => "stop its etcd, and copy its data directory".into(),
     };
-    Cause::new(Severity::Error, "quorum-lost", message)
-        .then(format!(
+    Cause::new(Severity::Error, Code::QuorumLost, message)
+        .then(message!(
             "bring back {names} if the data is still there, which loses nothing: run {} on each node",
-            runner!("start").elsewhere()
+            runner!(Start).elsewhere()
         ))
-        .then(format!("only if they are permanently lost, and not just partitioned: run {step}"))
-        .then(format!("to save a survivor's data first, {saving}"))
+        .then(message!("only if they are permanently lost, and not just partitioned: run {}", step))
+        .then(message!("to save a survivor's data first, {}", saving))
 }
 
 fn explain_missing_leader(members: &[(&MemberView, Presence)]) -> Cause {
     let running = list_names(select_voters(members, |presence| *presence != Presence::Silent));
     let missing = select_voters(members, |presence| *presence == Presence::Silent);
     let message = format!("enough voters run for a quorum ({running}), but none is known to have a leader");
-    let cause = Cause::new(Severity::Error, "no-leader", message).then(
+    let cause = Cause::new(Severity::Error, Code::NoLeader, message).then(
         "an election takes seconds; if this lasts, read etcd's logs on those nodes: a member may hang, or not reach the \
          others' peer URLs",
     );
     if missing.is_empty() {
         return cause;
     }
-    cause.then(format!("bring back {}: {} on each node", list_names(missing), runner!("start").elsewhere()))
+    cause.then(message!("bring back {}: {} on each node", list_names(missing), runner!(Start).elsewhere()))
 }
 
 fn explain_unknown_quorum(view: &View) -> Cause {
@@ -245,9 +245,9 @@ fn explain_unknown_quorum(view: &View) -> Cause {
         Err(error) => format!("{}: {error}", seen.member.label()),
     });
     let message = format!("this machine cannot tell whether the cluster works: {}", faults.collect::<Vec<_>>().join("; "));
-    Cause::new(Severity::Error, "quorum-unknown", message).then(format!(
+    Cause::new(Severity::Error, Code::QuorumUnknown, message).then(message!(
         "try again after an election has had time, or run {} on a member's own node",
-        runner!("status").elsewhere()
+        runner!(Status).elsewhere()
     ))
 }
 
@@ -267,9 +267,9 @@ async fn explain_silence(
     }
     let Some(error) = error else {
         let message = "no member of the cluster answers at its addresses".to_owned();
-        return Cause::new(Severity::Error, "cluster-unreachable", message).then("give its members' URLs as --endpoints");
+        return Cause::new(Severity::Error, Code::ClusterUnreachable, message).then("give its members' URLs as --endpoints");
     };
-    let mut cause = Cause::new(Severity::Error, "cluster-unreachable", format!("no member can be read: {error}"));
+    let mut cause = Cause::new(Severity::Error, Code::ClusterUnreachable, format!("no member can be read: {error}"));
     if error.reason == Reason::Tls && cluster.certificate_end(&error.endpoint).await.is_some_and(|end| end < clock::today())
     {
         cause = cause.then(advise_renewal_on("that member's node"));
@@ -278,13 +278,10 @@ async fn explain_silence(
     } else if known.has_fatal_fault() {
         cause = cause.then("if other members work, give their client URLs as --endpoints");
     } else if known.own.is_some() {
-        cause = cause.then(format!("if this node's etcd is stopped, start it with {}, and look again", runner!("start")));
+        cause = cause.then(message!("if this node's etcd is stopped, start it with {}, and look again", runner!(Start)));
         cause = cause.then("for other addresses or another cluster, pass --endpoints");
     } else if survey.errors.contains_key(&error.endpoint) && cluster.listens(&error.endpoint).await {
-        cause = cause.then(format!(
-            "the port is open, so etcd may hang or wait for a quorum: {} on its node, without --endpoints and without the variable ETCDCTL_ENDPOINTS, tells more",
-            runner!("status").elsewhere()
-        ));
+        cause = cause.then(message!("the port is open, so etcd may hang or wait for a quorum: {} on its node, without --endpoints and without the variable ETCDCTL_ENDPOINTS, tells more", runner!(Status).elsewhere()));
     } else {
         cause.next_steps.extend(error.advise());
     }

@@ -13,8 +13,10 @@ use super::{
 };
 use crate::cluster::split::Reference;
 use crate::cluster::{Cluster, Member, MemberId, MemberView, View};
-use crate::runner;
+use crate::code::Code;
+use crate::message::Message;
 use crate::terms::Severity;
+use crate::{message, runner};
 
 /// Finds clusters whose members have the same ids, as after a restore of one snapshot on each node.
 pub(super) async fn find_twins(cluster: &dyn Cluster, survey: &Survey, reference: &Reference) -> Option<Cause> {
@@ -29,10 +31,10 @@ pub(super) async fn find_twins(cluster: &dyn Cluster, survey: &Survey, reference
     urls.sort_unstable();
     let message =
         format!("there are separate clusters with the same ids, whose clients see different data: {}", urls.join(", "));
-    let cause = Cause::new(Severity::Error, "second-cluster", message)
-        .then(format!(
+    let cause = Cause::new(Severity::Error, Code::SecondCluster, message)
+        .then(message!(
             "decide which one counts, and keep all clients away from the others; {} with --endpoints saves each",
-            runner!("snapshot --without-quorum")
+            runner!(Snapshot, "--without-quorum")
         ))
         .then(
             "on the other nodes, stop etcd permanently and move its data aside; then join them to the cluster that counts",
@@ -131,7 +133,7 @@ impl Side<'_> {
     }
 
     /// Says how to end the other cluster.
-    async fn describe_choice(&self, cluster: &dyn RecoveryClient, other: &Self) -> Vec<String> {
+    async fn describe_choice(&self, cluster: &dyn RecoveryClient, other: &Self) -> Vec<Message> {
         if let Some(url) = other.url
             && other.lineage.origins.is_some()
             && matches!(relate(self.lineage, other.lineage), Relation::Descendant(_))
@@ -140,13 +142,14 @@ impl Side<'_> {
             return way.list_steps(false);
         }
         let action = match self.url {
-            Some(url) if !self.lists_other => format!("run {}", choose_leave(url, relate(other.lineage, self.lineage))),
-            _ => "stop etcd permanently and move its data aside".to_owned(),
+            Some(url) if !self.lists_other => message!("run {}", choose_leave(url, relate(other.lineage, self.lineage))),
+            _ => "stop etcd permanently and move its data aside".into(),
         };
         let rejoin = if self.lists_other { "remove those members from it, and join them again" } else { "join them again" };
-        vec![format!(
-            "if that of {} counts, {action} on each node of {}; then {rejoin}",
+        vec![message!(
+            "if that of {} counts, {} on each node of {}; then {rejoin}",
             self.list_names(),
+            action,
             other.list_names()
         )]
     }
@@ -200,10 +203,10 @@ pub(super) async fn explain(
     if is_first_newer {
         message.push_str("; the first was recovered or bootstrapped again, and the second is what remains of the old one");
     }
-    let mut cause = Cause::new(Severity::Error, "second-cluster", message)
-        .then(format!(
+    let mut cause = Cause::new(Severity::Error, Code::SecondCluster, message)
+        .then(message!(
             "decide which one counts, and keep all clients away from the other; {} with --endpoints saves either",
-            runner!("snapshot --without-quorum")
+            runner!(Snapshot, "--without-quorum")
         ))
         .then("if one is a deliberate copy with clients of its own, stop neither; keep the copy in a separate network");
     cause.next_steps.extend(first.describe_choice(cluster, &second).await);
@@ -215,7 +218,7 @@ fn explain_unknown_origin(url: &str, error: &OriginsError) -> Cause {
     let message = format!(
         "another cluster answers at {url}, and runner cannot tell whether a recovery has split it from this one: {error}"
     );
-    let cause = Cause::new(Severity::Warning, "origin-unknown", message)
+    let cause = Cause::new(Severity::Warning, Code::OriginUnknown, message)
         .then("check that no client, such as an API server, has endpoints of both clusters");
     if matches!(error, OriginsError::Later(_)) {
         return cause.then("upgrade runner on this node, and run the same command again");
@@ -235,6 +238,6 @@ fn explain_reused_address(url: &str) -> Cause {
         "another cluster works at {url}, the address of a former member; runner cannot rule out that it is the old \
          cluster, because replaced or restored members have new ids"
     );
-    Cause::new(Severity::Info, "origin-unknown", message)
+    Cause::new(Severity::Info, Code::OriginUnknown, message)
         .then("check that no client of this cluster, such as an API server, uses that cluster")
 }

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Lineage, RecoveryClient, Relation, list_names, relate};
 use crate::cluster::{Member, MemberId};
-use crate::printed_command::PrintedCommand;
-use crate::runner;
+use crate::message::{Message, PrintedCommand};
 use crate::text::quote_for_shell;
+use crate::{message, runner};
 
 /// What a recovery adds to the revision by default, and to the raft term at least.
 pub const USUAL_BUMP: u64 = 1_000_000_000;
@@ -71,8 +71,12 @@ pub fn suggest_recovery_above<'a>(highest: u64, given_up: impl Iterator<Item = &
     let bump = choose_bump_above(highest);
     match urls.len() {
         // The only member has left by then.
-        0 | 1 => runner!("recover --bump-revision={bump}"),
-        _ => runner!("recover --bump-revision={bump} --endpoints={}", quote_for_shell(&Vec::from_iter(urls).join(","))),
+        0 | 1 => runner!(Recover, format!("--bump-revision={bump}")),
+        _ => runner!(
+            Recover,
+            format!("--bump-revision={bump}"),
+            format!("--endpoints={}", quote_for_shell(&Vec::from_iter(urls).join(",")))
+        ),
     }
 }
 
@@ -97,25 +101,25 @@ impl WayBack {
     }
 
     /// `is_here` says whether this node has the old data.
-    pub(super) fn list_steps(&self, is_here: bool) -> Vec<String> {
+    pub(super) fn list_steps(&self, is_here: bool) -> Vec<Message> {
         let Self { run, names, recover } = self;
         let recover = match is_here {
-            true => format!("{} here", recover.clone().without_endpoints()),
-            false => format!("{} on that node", recover.clone().elsewhere()),
+            true => message!("{} here", recover.clone().without_endpoints()),
+            false => message!("{} on that node", recover.clone().elsewhere()),
         };
         vec![
-            format!(
+            message!(
                 "only if the old members' writes count more than all that the cluster of {names} has written since, go back to \
                  them in three steps, from the old node where {} shows the highest revision",
-                runner!("status").mentioned()
+                runner!(Status).mentioned()
             ),
             // With a quorum, the old members would serve their low revisions as soon as the fence is gone.
-            "first, stop etcd on every other old node, and keep it from starting again".to_owned(),
-            format!(
+            "first, stop etcd on every other old node, and keep it from starting again".into(),
+            message!(
                 "second, run {} on each node of that cluster ({names}); a node that is off must stay off until you can run that there",
-                runner!("leave --give-up-recovery={}", quote_for_shell(run)).elsewhere()
+                runner!(Leave, format!("--give-up-recovery={}", quote_for_shell(run))).elsewhere()
             ),
-            format!("third, run {recover}, so that no client sees revisions go back"),
+            message!("third, run {}, so that no client sees revisions go back", recover),
         ]
     }
 }

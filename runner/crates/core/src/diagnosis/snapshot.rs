@@ -4,8 +4,8 @@ use super::survey::{Survey, Witness, rank_data};
 use super::{Known, RecoveryClient, quorum};
 use crate::cluster::{Class, View};
 use crate::pipeline::{Failure, Source, backup_source};
-use crate::runner;
 use crate::terms::Outcome;
+use crate::{message, runner};
 
 /// The member whose database is saved.
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ pub async fn choose_snapshot_source(
     if !has_quorum && !accepts_stale {
         let text = format!("no snapshot was saved: {} has no quorum, so its data may be out of date", source.name);
         return Err(Failure::new(Outcome::Unreachable, text)
-            .hint(format!("{} says why", runner!("status")))
+            .hint(message!("{} says why", runner!(Status)))
             .hint("to save that data anyway, add --without-quorum"));
     }
     Ok(SnapshotSource { source, has_quorum })
@@ -69,12 +69,12 @@ async fn find_newest(cluster: &dyn RecoveryClient, known: &Known) -> Result<Sour
     let diagnosis = quorum::diagnose_stopped(cluster, known, &survey, error.as_ref()).await;
     let mut failure = Failure::new(Outcome::Unreachable, "cannot read the cluster");
     for cause in diagnosis.causes {
-        failure.message = format!("{}: {}", failure.message, cause.message);
+        failure.message = message!("{}: {}", failure.message, cause.message);
         failure.hints.extend(cause.next_steps);
     }
     if !diagnosis.waiting.is_empty() {
         let hint = "an etcd that was started without a quorum sends no snapshot: stop it, and copy its data directory";
-        failure.hints.insert(0, hint.to_owned());
+        failure.hints.insert(0, hint.into());
     }
     Err(failure)
 }

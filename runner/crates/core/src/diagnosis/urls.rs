@@ -6,12 +6,14 @@ use url::{Host, Url};
 use super::Cause;
 use super::survey::Survey;
 use crate::cluster::{Cluster, MemberView, View, leads_here};
-use crate::etcdctl;
+use crate::code::Code;
+use crate::message::Message;
 use crate::terms::Severity;
 use crate::text::quote_for_shell;
+use crate::{etcdctl, message};
 
-pub(super) const WRONG_CLIENT_URL: &str = "client-url-wrong";
-const WRONG_PEER_URL: &str = "peer-url-wrong";
+pub(super) const WRONG_CLIENT_URL: Code = Code::ClientUrlWrong;
+const WRONG_PEER_URL: Code = Code::PeerUrlWrong;
 
 const DEFAULT_PEER_URL: &str = "http://localhost:2380";
 
@@ -95,13 +97,13 @@ async fn find_dead_peer_url(cluster: &dyn Cluster, survey: &Survey, view: &View,
     Some(cause.then("if that URL is right, open its port").then(describe_update(seen, "URL")))
 }
 
-fn describe_update(seen: &MemberView, url: &str) -> String {
+fn describe_update(seen: &MemberView, url: &str) -> Message {
     // Before etcd 3.5.31 and 3.6.12, an update turns a learner into a member that cannot be promoted (etcd#21694).
     if seen.member.learner {
-        return "remove that learner, and join its node again with the right --advertise-address".to_owned();
+        return "remove that learner, and join its node again with the right --advertise-address".into();
     }
-    format!(
+    message!(
         "if its etcd listens for peers at {url} (--listen-peer-urls), run {}",
-        etcdctl!("member update {} --peer-urls={url}", seen.member.id)
+        etcdctl!(MemberUpdate, seen.member.id, format!("--peer-urls={url}"))
     )
 }

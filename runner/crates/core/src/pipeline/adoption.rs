@@ -5,13 +5,15 @@
 //! `tocommit(N) is out of range`, or worse.
 
 use super::{DataDir, Identity};
-use crate::cluster::remedy::{Only, Remedy};
+use crate::cluster::remedy::Remedy;
 use crate::cluster::{Member, MemberId, MemberList};
+use crate::code::Code;
+use crate::message::{Message, Only};
 use crate::text::quote_for_shell;
-use crate::{etcdctl, runner};
+use crate::{etcdctl, message, runner};
 
 /// The code for a listed member's data on a node with another address.
-pub(super) const AT_OTHER_URL: &str = "member-at-other-url";
+pub(super) const AT_OTHER_URL: Code = Code::MemberAtOtherUrl;
 
 /// What a join may do, according to the member list and the data directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,11 +44,11 @@ impl Adoption {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Blocker {
     /// A stable identifier for findings.
-    pub code: &'static str,
+    pub code: Code,
     /// The reason, in one sentence.
     pub message: String,
     /// What to do about it.
-    pub remedy: String,
+    pub remedy: Message,
 }
 
 /// Decides what a join may do on this node.
@@ -108,11 +110,11 @@ fn without_member(list: &MemberList, peer_urls: &[String], dir: Option<&DataDir>
 
 fn of_removed_member(path: &str, id: MemberId) -> Blocker {
     Blocker {
-        code: "data-of-removed-member",
+        code: Code::DataOfRemovedMember,
         message: format!("{path} holds the data of member {id}, which is no longer in the cluster"),
-        remedy: format!(
+        remedy: message!(
             "run {}, or take away the unit or manifest that starts its etcd and then, {} and run the join again: a removed member's data can never be used again",
-            runner!("leave"),
+            runner!(Leave),
             Remedy::move_aside(path, Only::NotInUse)
         ),
     }
@@ -129,44 +131,44 @@ fn listed<'a>(list: &'a MemberList, dir: &DataDir) -> Option<&'a Member> {
 /// Returns the blocker for the data of the member that is to be replaced.
 pub fn has_its_data(old: &Member, path: &str) -> Blocker {
     Blocker {
-        code: "data-of-replaced-member",
+        code: Code::DataOfReplacedMember,
         message: format!("{path} holds the data of {} ({}), which is to be replaced", old.label(), old.id),
-        remedy: format!(
+        remedy: message!(
             "if a disk of this node is not mounted, mount it; if this data is whole, start that member again instead: \
              {}, or the way it was started before; if the data is damaged or the disk is new, {} \
              removes the member and the unit or manifest that restarts it, and then {} adds this node",
-            runner!("start"),
-            runner!("leave"),
-            runner!("join")
+            runner!(Start),
+            runner!(Leave),
+            runner!(Join)
         ),
     }
 }
 
 fn peer_url_taken(other: &Member) -> Blocker {
     Blocker {
-        code: "peer-url-taken",
+        code: Code::PeerUrlTaken,
         message: format!(
             "member {} ({}) already uses one of this node's peer URLs: {}",
             other.label(),
             other.id,
             other.peer_urls.join(", ")
         ),
-        remedy: format!(
+        remedy: message!(
             "give this node's own address; if this node succeeds that member, run {} instead",
-            runner!("replace {}", other.id)
+            runner!(Replace, other.id)
         ),
     }
 }
 
 fn without_its_log(member: &Member, path: &str, role: &str) -> Blocker {
     Blocker {
-        code: "member-without-its-data",
+        code: Code::MemberWithoutItsData,
         message: format!(
             "{} ({}) is a {role} with these peer URLs, but {path} does not hold its data",
             member.label(),
             member.id
         ),
-        remedy: format!(
+        remedy: message!(
             "if the member runs from another directory, pass that as --data-dir; {}, wait for 5 s and run the join again; a member must \
              never start again without its log",
             Remedy::remove(member.id, Only::GoneForGood)
@@ -178,23 +180,23 @@ fn without_its_log(member: &Member, path: &str, role: &str) -> Blocker {
 /// So only what `kubeadm reset` leaves is to be moved: a log alone.
 pub fn incomplete(path: &str, what: &str, owner: Option<&Identity>) -> Blocker {
     let otherwise = match owner {
-        Some(_) => Remedy::move_aside(path, Only::WasReset).to_string(),
+        Some(_) => Message::from(Remedy::move_aside(path, Only::WasReset)),
         None => "give the `--wal-dir` that this data was written with, or another --data-dir for another member; if the log is lost \
                  permanently, the member must leave the cluster before this data is moved away"
-            .to_owned(),
+            .into(),
     };
     Blocker {
-        code: "data-incomplete",
+        code: Code::DataIncomplete,
         message: format!("{path} holds {what}"),
-        remedy: format!("if a disk of this node is not mounted, mount it; {otherwise}"),
+        remedy: message!("if a disk of this node is not mounted, mount it; {}", otherwise),
     }
 }
 
 fn unstarted_voter(member: &Member) -> Blocker {
     Blocker {
-        code: "voter-not-started",
+        code: Code::VoterNotStarted,
         message: format!("{} was added for these peer URLs as a voter and has not started", member.id),
-        remedy: format!(
+        remedy: message!(
             "it counts towards the quorum although it is not running; {}, and run the join again",
             Remedy::remove(member.id, Only::NotStarted)
         ),
@@ -206,11 +208,11 @@ pub(super) fn at_other_url(member: &Member, peer_urls: &[String], path: &str) ->
     let role = if member.learner { "learner" } else { "voter" };
     // An update makes a learner unpromotable in some versions (etcd#21694).
     let update = match member.learner {
-        true => String::new(),
-        false => format!(
+        true => Message::default(),
+        false => message!(
             "; if the node's address has changed, stop its etcd, run {} and then {}",
-            etcdctl!("member update {} --peer-urls={}", member.id, quote_for_shell(&peer_urls.join(","))),
-            runner!("join")
+            etcdctl!(MemberUpdate, member.id, format!("--peer-urls={}", quote_for_shell(&peer_urls.join(",")))),
+            runner!(Join)
         ),
     };
     Blocker {
@@ -221,10 +223,11 @@ pub(super) fn at_other_url(member: &Member, peer_urls: &[String], path: &str) ->
             member.id,
             member.peer_urls.join(", ")
         ),
-        remedy: format!(
-            "keep this data, that member needs it: if this is the member's node, give its URL as --peer-url{update}; to give up that member \
+        remedy: message!(
+            "keep this data, that member needs it: if this is the member's node, give its URL as --peer-url{}; to give up that member \
              and join anew, run {} first",
-            runner!("leave")
+            update,
+            runner!(Leave)
         ),
     }
 }
@@ -240,18 +243,19 @@ fn other_data(list: &MemberList, peer_urls: &[String], path: &str, dir: Option<&
         Some(DataDir::Foreign { what }) => what.clone(),
         _ => "something else".to_owned(),
     };
-    let mut remedy = format!("pass another --data-dir; or, {}", Remedy::move_aside(path, Only::NotInUse));
+    let mut remedy = message!("pass another --data-dir; or, {}", Remedy::move_aside(path, Only::NotInUse));
     // After a recovery, an old member may have writes that the cluster lacks.
     if matches!(dir, Some(DataDir::Member { .. })) {
-        let status = runner!("status").elsewhere();
-        remedy = format!("if that was this node's member, run {status} here and follow its steps; otherwise {remedy}");
+        let status = runner!(Status).elsewhere();
+        remedy = message!("if that was this node's member, run {} here and follow its steps; otherwise {}", status, remedy);
     }
-    Blocker { code: "data-dir-not-ours", message: format!("{path} holds {what}, not this member's data"), remedy }
+    Blocker { code: Code::DataDirNotOurs, message: format!("{path} holds {what}, not this member's data"), remedy }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::message::testing::Plain as _;
 
     const ID: MemberId = MemberId(0xa);
 
@@ -272,7 +276,7 @@ mod tests {
 
     fn code(member: Option<(&str, bool)>, dir: &DataDir) -> String {
         match decide(&list(member), &urls(), Some(dir), "/d") {
-            Adoption::Blocked(blocker) => blocker.code.to_owned(),
+            Adoption::Blocked(blocker) => blocker.code.to_string(),
             other => format!("{other:?}"),
         }
     }
@@ -285,18 +289,18 @@ mod tests {
         let rows = [
             (None, DataDir::Absent, "Fresh"),
             (None, DataDir::Empty, "Fresh"),
-            (None, removed.clone(), "data-of-removed-member"),
-            (None, foreign.clone(), "data-dir-not-ours"),
+            (None, removed.clone(), Code::DataOfRemovedMember.name()),
+            (None, foreign.clone(), Code::DataDirNotOurs.name()),
             (Some(("", true)), DataDir::Empty, "Adopt(a)"),
             (Some(("", true)), its.clone(), "Resume(a)"),
-            (Some(("", true)), foreign.clone(), "data-dir-not-ours"),
+            (Some(("", true)), foreign.clone(), Code::DataDirNotOurs.name()),
             (Some(("n", true)), its.clone(), "Resume(a)"),
-            (Some(("n", true)), DataDir::Absent, "member-without-its-data"),
-            (Some(("n", true)), removed.clone(), "data-dir-not-ours"),
+            (Some(("n", true)), DataDir::Absent, Code::MemberWithoutItsData.name()),
+            (Some(("n", true)), removed.clone(), Code::DataDirNotOurs.name()),
             (Some(("n", false)), its, "Voter(a)"),
-            (Some(("n", false)), DataDir::Empty, "member-without-its-data"),
-            (Some(("n", false)), removed, "member-without-its-data"),
-            (Some(("", false)), DataDir::Empty, "voter-not-started"),
+            (Some(("n", false)), DataDir::Empty, Code::MemberWithoutItsData.name()),
+            (Some(("n", false)), removed, Code::MemberWithoutItsData.name()),
+            (Some(("", false)), DataDir::Empty, Code::VoterNotStarted.name()),
         ];
         for (member, dir, expected) in rows {
             assert_eq!(code(member, &dir), expected, "{member:?} with {dir:?}");
@@ -311,8 +315,8 @@ mod tests {
         for learner in [true, false] {
             let list = list(Some(("n", learner)));
             let Adoption::Blocked(blocker) = decide(&list, &new, Some(&its), "/d") else { panic!("must stop") };
-            assert_eq!(blocker.code, "member-at-other-url");
-            assert!(!blocker.remedy.contains("aside"), "{}", blocker.remedy);
+            assert_eq!(blocker.code, Code::MemberAtOtherUrl);
+            assert!(!blocker.remedy.plain().contains("aside"), "{}", blocker.remedy.plain());
         }
     }
 
@@ -321,6 +325,6 @@ mod tests {
         let mut list = list(Some(("other", false)));
         list.members[0].peer_urls.push("https://10.0.0.1:2380".to_owned());
         let Adoption::Blocked(blocker) = decide(&list, &urls(), Some(&DataDir::Absent), "/d") else { panic!("must stop") };
-        assert_eq!(blocker.code, "peer-url-taken");
+        assert_eq!(blocker.code, Code::PeerUrlTaken);
     }
 }

@@ -9,6 +9,8 @@ use super::Failure;
 use super::run::Run;
 use crate::cluster::{Class, ClusterError, View};
 use crate::event::EventKind;
+use crate::message;
+use crate::message::Message;
 use crate::terms::{Outcome, Step};
 
 /// The state of a wait with retries. The pauses grow until the time limit, and the reason for the wait is reported.
@@ -17,7 +19,7 @@ pub(super) struct Backoff {
     deadline: Instant,
     limit: Duration,
     delay: Duration,
-    said: Option<(String, Instant)>,
+    said: Option<(Message, Instant)>,
 }
 
 /// The pause between the first two tries: about the time that a local etcd takes to apply an entry.
@@ -51,7 +53,8 @@ impl Backoff {
 
     /// Pauses before the next try, and reports the reason. Fails if the time limit has passed or the run was
     /// interrupted.
-    pub(super) async fn wait(&mut self, run: &mut Run, reason: &str) -> Result<(), Failure> {
+    pub(super) async fn wait(&mut self, run: &mut Run, reason: impl Into<Message>) -> Result<(), Failure> {
+        let reason = reason.into();
         self.wait_for(run, reason, std::future::pending()).await
     }
 
@@ -59,21 +62,22 @@ impl Backoff {
     pub(super) async fn wait_for(
         &mut self,
         run: &mut Run,
-        reason: &str,
+        reason: impl Into<Message>,
         sign: impl Future<Output = ()>,
     ) -> Result<(), Failure> {
+        let reason = reason.into();
         let now = Instant::now();
         if now >= self.deadline {
-            let text = format!("gave up after {}: {reason}", humantime::format_duration(self.limit));
+            let text = message!("gave up after {}: {}", humantime::format_duration(self.limit), reason);
             return Err(Failure::new(Outcome::TimedOut, text));
         }
-        let fresh = !self.said.as_ref().is_some_and(|(text, at)| text == reason && now - *at < SAY_AGAIN);
+        let fresh = !self.said.as_ref().is_some_and(|(text, at)| *text == reason && now - *at < SAY_AGAIN);
         // The first tries are quick and usually enough, so there is nothing to report yet. The time that the calls took
         // counts, too.
         if fresh && self.limit - (self.deadline - now) > UNSAID {
             self.said = Some((reason.to_owned(), now));
             let left = Some(self.deadline - now);
-            run.emit(EventKind::Waiting { step: self.step, reason: reason.to_owned(), left });
+            run.emit(EventKind::Waiting { step: self.step, reason: reason, left });
         }
         let pause = self.delay.min(self.deadline - now);
         // The pause grows with the time waited so far, so that the end of a wait is noticed at most an eighth too late.

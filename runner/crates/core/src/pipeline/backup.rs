@@ -9,15 +9,14 @@ use tokio::time::Instant;
 use super::adoption::Adoption;
 use super::backoff::observed;
 use super::backup_sources::sources;
-use super::findings;
 use super::plan::workflow::{Join, Removal, RemovalCondition, Role, Workflow};
 use super::run::Run;
-use super::{Failure, Source};
+use super::{Failure, Source, findings};
 use crate::cluster::View;
+use crate::code::Code;
 use crate::event::{Event, EventKind};
-use crate::human;
-use crate::refusal::Code;
 use crate::terms::Step;
+use crate::{human, message};
 
 /// The time between two reports of progress.
 const TELL_EVERY: Duration = Duration::from_secs(2);
@@ -101,13 +100,13 @@ pub(super) async fn take(run: &mut Run) -> Result<String, Failure> {
         if told.elapsed() >= TELL_EVERY {
             *told = Instant::now();
             let reason = format!("saved {} from {}", human::bytes_of(bytes, all), source.name);
-            sink.emit(Event::now(EventKind::Waiting { step: Step::Backup, reason, left: None }));
+            sink.emit(Event::now(EventKind::Waiting { step: Step::Backup, reason: reason.into(), left: None }));
         }
     };
     let made = run.unless_interrupted(backups.make(view.cluster_id, &source, &tell)).await?;
     let made = made.map_err(|problem| {
-        let message = format!("the policy asks for a backup before the members change: {}", problem.message);
-        refuse(run, crate::Problem { message, ..problem })
+        let message = message!("the policy asks for a backup before the members change: {}", problem.message);
+        refuse(run, crate::Problem { message: message, ..problem })
     })?;
     run.backed_up = Some(Instant::now());
     let (size, file) = (human::bytes(made.bytes), made.file.display());

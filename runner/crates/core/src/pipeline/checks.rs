@@ -2,21 +2,20 @@
 
 use std::ops::RangeInclusive;
 
-use super::Finding;
 use super::adoption::{AT_OTHER_URL, Adoption};
 use super::plan::RunPlan;
 use super::plan::workflow::Workflow;
-use super::versions;
+use super::{Finding, versions};
 use crate::cluster::oracle::{Answer, Change, Forecast, Situation};
-use crate::cluster::remedy::{NewNode, list_steps_for_down_member};
-use crate::cluster::remedy::{Only, Remedy};
+use crate::cluster::remedy::{NewNode, Remedy, list_steps_for_down_member};
 use crate::cluster::{
     AlarmKind, Member, MemberId, MemberStatus, MemberView, Reason, Version, View, advice, leads_here, quorum,
 };
+use crate::code::Code;
 use crate::diagnosis::is_local;
-use crate::human;
+use crate::message::{Message, Only};
 use crate::terms::{Severity, StaleLearner};
-use crate::{etcdctl, runner};
+use crate::{etcdctl, human, message, runner};
 
 pub(super) mod replacement;
 
@@ -103,7 +102,7 @@ pub(crate) fn of_members(view: &View) -> Vec<Finding> {
         let (size, used) = (human::bytes(status.db_size), human::bytes(status.db_size_in_use));
         let text = format!("{} uses {used} of the {size} that its database has", m.member.label());
         let remedy = format!("to free the rest, defragment the members while nobody joins, {DEFRAGMENT}");
-        let mut found = Finding::info("database-half-empty", text).with_remedy(remedy);
+        let mut found = Finding::info(Code::DatabaseHalfEmpty, text).with_remedy(remedy);
         found.member = Some(m.member.id.to_string());
         findings.push(found);
     }
@@ -115,9 +114,9 @@ pub(crate) fn of_members(view: &View) -> Vec<Finding> {
 pub(crate) fn for_worker(view: &View) -> Vec<Finding> {
     let mut findings = Vec::new();
     quorum_now(view, &mut findings);
-    for silent in findings.iter_mut().filter(|f| f.code == "voter-silent") {
+    for silent in findings.iter_mut().filter(|f| f.code == Code::VoterSilent) {
         silent.severity = Severity::Error;
-        silent.remedy = Some(format!("{}; then the worker can join", advise_on_silent(view, NewNode::Other(Some(view)))));
+        silent.remedy = Some(message!("{}; then the worker can join", advise_on_silent(view, NewNode::Other(Some(view)))));
     }
     alarms(view, None, &mut findings);
     for learner in view.list().learners() {
@@ -126,11 +125,11 @@ pub(crate) fn for_worker(view: &View) -> Vec<Finding> {
             learner.label(),
             learner.id
         );
-        let mut found = Finding::warning("learner-present", text);
+        let mut found = Finding::warning(Code::LearnerPresent, text);
         found.member = Some(learner.id.to_string());
-        findings.push(found.with_remedy(format!(
+        findings.push(found.with_remedy(message!(
             "wait until it has joined; {} on its node shows an unfinished run",
-            runner!("status").elsewhere()
+            runner!(Status).elsewhere()
         )));
     }
     views_agree(view, None, &mut findings);
@@ -152,9 +151,9 @@ fn silent_voters(view: &View) -> String {
 }
 
 /// Returns what to do about each voter that is not healthy.
-fn advise_on_silent(view: &View, new_node: NewNode<'_>) -> String {
+fn advise_on_silent(view: &View, new_node: NewNode<'_>) -> Message {
     let silent = view.voters().filter(|seen| !seen.healthy());
-    silent.flat_map(|seen| list_steps_for_down_member(Some(&seen.member), new_node)).collect::<Vec<_>>().join("; ")
+    Message::join(silent.flat_map(|seen| list_steps_for_down_member(Some(&seen.member), new_node)), "; ")
 }
 
 fn quorum_now(view: &View, findings: &mut Vec<Finding>) {
@@ -168,18 +167,18 @@ fn quorum_now(view: &View, findings: &mut Vec<Finding>) {
         // The member list was read with a quorum, so voters that do not answer may well work.
         let remedy = match view.voters().any(|m| m.status.is_err()) {
             true => {
-                format!(
+                message!(
                     "if they run, and only this machine cannot reach them, add a URL that leads to each to --endpoints; otherwise bring \
                      voters back first; {} tells which it is",
-                    runner!("status")
+                    runner!(Status)
                 )
             }
-            false => "bring voters back first: a cluster without quorum accepts no change".to_owned(),
+            false => "bring voters back first: a cluster without quorum accepts no change".into(),
         };
-        findings.push(Finding::error("no-quorum", text).with_remedy(remedy));
+        findings.push(Finding::error(Code::NoQuorum, text).with_remedy(remedy));
     } else if healthy < voters {
         let text = format!("{healthy} of {voters} voters are healthy; not healthy: {}", silent_voters(view));
-        findings.push(Finding::warning("voter-silent", text));
+        findings.push(Finding::warning(Code::VoterSilent, text));
     }
 }
 
@@ -191,14 +190,14 @@ fn quorum_if_the_newcomer_dies(view: &View, ours: Option<MemberId>, findings: &m
     let (voters, needed) = (others.len(), quorum(others.len() + 1));
     if voters == 1 {
         let text = "with two voters the loss of either stops the cluster, until a third has joined".to_owned();
-        findings.push(Finding::info("two-voters", text));
+        findings.push(Finding::info(Code::TwoVoters, text));
     } else if healthy < needed && healthy >= view.quorum() {
         let text = format!(
             "if the new voter fails, {healthy} of {} voters remain healthy and {needed} are needed; silent now: {}",
             voters + 1,
             silent_voters(view)
         );
-        findings.push(Finding::error("quorum-at-risk", text).with_remedy(advise_on_silent(view, NewNode::This)));
+        findings.push(Finding::error(Code::QuorumAtRisk, text).with_remedy(advise_on_silent(view, NewNode::This)));
     }
 }
 
@@ -214,7 +213,7 @@ fn add_refused(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: &m
         let text = format!("etcd will refuse to add a member: {}", forecast.why);
         let is_down = view.healthy_voters() < view.voters().count();
         let remedy = if is_down { advise_on_silent(view, NewNode::This) } else { fix };
-        findings.push(Finding::error("voter-blocks-add", text).with_remedy(remedy));
+        findings.push(Finding::error(Code::VoterBlocksAdd, text).with_remedy(remedy));
     }
 }
 
@@ -234,7 +233,7 @@ fn quota_below_database(view: &View, quota: Option<u64>, findings: &mut Vec<Find
          members it raises NOSPACE, and the whole cluster refuses writes"
     );
     let remedy = "give it the other members' quota: --etcd-arg --quota-backend-bytes=BYTES; or compact and defragment the database first";
-    findings.push(Finding::new(severity, "quota-below-database", text).with_remedy(remedy));
+    findings.push(Finding::new(severity, Code::QuotaBelowDatabase, text).with_remedy(remedy));
 }
 
 /// Checks that the database fits on the new member's disk. Otherwise the leader sends all of it again and again, to a member
@@ -254,7 +253,7 @@ fn disk_below_database(view: &View, room: Option<u64>, findings: &mut Vec<Findin
         human::bytes(needed)
     );
     findings.push(
-        Finding::new(severity, "disk-below-database", text)
+        Finding::new(severity, Code::DiskBelowDatabase, text)
             .with_remedy("free some space on that disk, or use another one: --data-dir"),
     );
 }
@@ -274,7 +273,7 @@ fn half_empty_database(view: &View, findings: &mut Vec<Finding>) {
         human::bytes(status.db_size_in_use)
     );
     let remedy = format!("for a faster join, defragment the members before it, {DEFRAGMENT}");
-    findings.push(Finding::info("database-half-empty", text).with_remedy(remedy));
+    findings.push(Finding::info(Code::DatabaseHalfEmpty, text).with_remedy(remedy));
 }
 
 /// Whether at least half of a large database is free. A member that does not tell how much it uses says 0.
@@ -303,32 +302,34 @@ pub(crate) fn alarms(view: &View, replaced: Option<&Member>, findings: &mut Vec<
             None => alarm.member.to_string(),
         };
         let (code, what, reason) = match alarm.kind {
-            AlarmKind::Nospace => ("alarm-nospace", "has reached its database quota (NOSPACE)", Reason::NoSpace),
-            AlarmKind::Corrupt => ("alarm-corrupt", "is corrupt (CORRUPT)", Reason::Corrupt),
-            AlarmKind::Unknown => ("alarm-unknown", "has an alarm that this version of runner does not know", Reason::Other),
+            AlarmKind::Nospace => (Code::AlarmNospace, "has reached its database quota (NOSPACE)", Reason::NoSpace),
+            AlarmKind::Corrupt => (Code::AlarmCorrupt, "is corrupt (CORRUPT)", Reason::Corrupt),
+            AlarmKind::Unknown => {
+                (Code::AlarmUnknown, "has an alarm that this version of runner does not know", Reason::Other)
+            }
         };
         let mut found = Finding::error(code, format!("an alarm is raised: {label} {what}"));
         found.member = Some(alarm.member.to_string());
         found.remedy = match view.get(alarm.member) {
-            None if alarm.member != MemberId(0) && replaced.is_none() => Some(format!(
+            None if alarm.member != MemberId(0) && replaced.is_none() => Some(message!(
                 "that member has left, and an alarm outlives its member: run {} once no other alarm is raised",
-                etcdctl!("alarm disarm")
+                etcdctl!(AlarmDisarm)
             )),
             seen if alarm.member != MemberId(0) && alarm.kind == AlarmKind::Corrupt => {
                 let is_needed =
                     seen.is_some_and(|seen| seen.member.voter() && seen.healthy()) && view.fault_tolerance() == 0;
                 let first = if is_needed { "keep its etcd running, as the quorum needs it" } else { "stop its etcd" };
-                Some(format!(
+                Some(message!(
                     "make sure with etcdctl endpoint hashkv that {label} is the one that differs; then {first}, run {}, \
                      then {}, and join a node in its place",
-                    runner!("remove {}", alarm.member),
-                    etcdctl!("alarm disarm")
+                    runner!(Remove, alarm.member),
+                    etcdctl!(AlarmDisarm)
                 ))
             }
-            None if replaced.is_some() => Some(format!(
+            None if replaced.is_some() => Some(message!(
                 "{label} is the member that is replaced: stop its etcd, run {}, then {}, and join this node",
-                runner!("remove {}", alarm.member),
-                etcdctl!("alarm disarm")
+                runner!(Remove, alarm.member),
+                etcdctl!(AlarmDisarm)
             )),
             _ => advice(reason),
         };
@@ -348,11 +349,11 @@ fn learners(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: &mut 
             StaleLearner::Wait => Severity::Warning,
             StaleLearner::Fail => Severity::Error,
         };
-        let mut found = Finding::new(severity, "learner-present", text);
+        let mut found = Finding::new(severity, Code::LearnerPresent, text);
         found.member = Some(learner.id.to_string());
         found.remedy = Some(match view.get(learner.id).is_some_and(|seen| seen.healthy()) {
-            true => format!("wait if it is joining; if it is a standby, run {} on its node", runner!("leave").elsewhere()),
-            false => Remedy::remove(learner.id, Only::NobodyJoins).to_string(),
+            true => message!("wait if it is joining; if it is a standby, run {} on its node", runner!(Leave).elsewhere()),
+            false => Remedy::remove(learner.id, Only::NobodyJoins).into(),
         });
         findings.push(found);
     }
@@ -369,23 +370,23 @@ fn views_agree(view: &View, ours: Option<MemberId>, findings: &mut Vec<Finding>)
                 "{who} says it is in cluster {:x}, but the member list is that of cluster {:x}",
                 status.cluster_id, view.cluster_id
             );
-            findings.push(Finding::error("cluster-differs", text));
+            findings.push(Finding::error(Code::ClusterDiffers, text));
         }
         if status.learner != m.member.learner {
             let (own, listed) = (role(status.learner), role(m.member.learner));
             let text = format!("{who} reports that it is a {own}, but the member list shows it as a {listed}");
             if ours == Some(m.member.id) {
-                findings.push(Finding::warning("role-differs", text));
+                findings.push(Finding::warning(Code::RoleDiffers, text));
                 continue;
             }
             let remedy = "a promotion was lost (etcd#19557): read that issue before you change anything; if the other voters have a quorum without \
                  this member, remove it and join it again with etcd 3.5.26 or later";
-            findings.push(Finding::error("role-differs", text).with_remedy(remedy));
+            findings.push(Finding::error(Code::RoleDiffers, text).with_remedy(remedy));
         }
         if m.member.voter() && status.leader.is_some() && status.leader != view.leader {
             let text =
                 format!("{who} follows a different leader than the rest of the cluster; an election may be under way");
-            findings.push(Finding::warning("leader-differs", text));
+            findings.push(Finding::warning(Code::LeaderDiffers, text));
         }
     }
 }
@@ -403,7 +404,7 @@ fn names(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: &mut Vec
         .find(|m| m.member.name == plan.name && Some(m.member.id) != ours && !m.member.has_peer_urls(&plan.peer_urls));
     if let Some(m) = taken {
         let text = format!("the name {} is taken by member {} at {}", plan.name, m.member.id, m.member.peer_urls.join(", "));
-        findings.push(Finding::error("name-taken", text).with_remedy("pass another --name"));
+        findings.push(Finding::error(Code::NameTaken, text).with_remedy("pass another --name"));
     }
 }
 
@@ -421,7 +422,7 @@ fn peers_use_tls(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: 
     };
     let severity = if alike.is_empty() { Severity::Error } else { Severity::Warning };
     let text = format!("{}'s peer URL {theirs}, and the new member's {its}: they may not reach each other", voter.label());
-    findings.push(Finding::new(severity, "peer-tls-differs", text).with_remedy(remedy));
+    findings.push(Finding::new(severity, Code::PeerTlsDiffers, text).with_remedy(remedy));
 }
 
 fn version_findings(view: &View, ours: Option<MemberId>, version: Option<&str>, findings: &mut Vec<Finding>) {
@@ -441,6 +442,7 @@ mod tests {
 
     use super::*;
     use crate::cluster::{ClusterError, MemberStatus};
+    use crate::message::testing::Plain as _;
 
     #[test]
     fn a_silent_voter_is_told_with_its_url_and_the_reason() {
@@ -500,7 +502,7 @@ mod tests {
             findings.pop().map(|finding| finding.message)
         };
         let text = "the database has 953.7 MiB and uses 286.1 MiB of them: the new member may have to load all of it";
-        assert_eq!(told(1_000_000_000, 300_000_000, 3, "3.5.6").as_deref(), Some(text));
+        assert_eq!(told(1_000_000_000, 300_000_000, 3, "3.5.6").plain().as_deref(), Some(text));
         for (size, used) in [(1_000_000_000, 501_000_000), (199_000_000, 1_000_000), (1_000_000_000, 0)] {
             assert_eq!(told(size, used, 3, "3.5.6"), None, "{size} {used}");
         }

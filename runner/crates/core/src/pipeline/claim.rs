@@ -9,11 +9,11 @@ use tokio::time::Instant;
 use super::backoff::Backoff;
 use super::run::Run;
 use super::{DataDir, Failure, Identity, Launcher};
-use crate::Problem;
-use crate::cluster::remedy::{Only, Remedy};
+use crate::cluster::remedy::Remedy;
 use crate::cluster::{Member, MemberId, MemberList};
-use crate::runner;
+use crate::message::{Message, Only};
 use crate::terms::{Outcome, Step};
+use crate::{Problem, message, runner};
 
 /// What a run may still do with its member.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +27,7 @@ pub(super) enum Claim {
     Voter(MemberId),
     /// The node now belongs to another member or to another join: nothing is left for this run to do. The text says
     /// why, as a clause.
-    Overtaken(String),
+    Overtaken(Message),
 }
 
 /// Returns what the run may still do, by the member list and the data on this node. Waits for a cluster that does not
@@ -61,7 +61,7 @@ pub(super) async fn claim(run: &mut Run, launcher: &dyn Launcher) -> Result<Clai
             Err(error) => {
                 let text = format!("cannot tell whether the member is a voter: {error}");
                 backoff.wait(run, &text).await.map_err(|failure| {
-                    Problem { message: text, hints: failure.problem.hints }.into_failure(failure.outcome)
+                    Problem { message: text.into(), hints: failure.problem.hints }.into_failure(failure.outcome)
                 })?;
             }
         }
@@ -84,12 +84,12 @@ fn judge(run: &Run, list: &MemberList, dir: &DataDir, path: &str) -> Claim {
     let at_our_url = list.using_peer_url(&run.plan.peer_urls).filter(|member| !known(member));
     if let (None, Some(learner)) = (state.member(), at_our_url.filter(|member| member.learner)) {
         // It may be the result of our own add, but now it belongs to the operator or tool that has started it.
-        return Claim::Overtaken(format!(
+        return Claim::Overtaken(message!(
             "the learner {} ({}) with this node's peer URL was started by another operator or tool (a new {} takes it over; or, \
              {})",
             learner.label(),
             learner.id,
-            runner!("join"),
+            runner!(Join),
             Remedy::remove(learner.id, Only::NobodyJoins)
         ));
     }
@@ -102,26 +102,27 @@ fn judge(run: &Run, list: &MemberList, dir: &DataDir, path: &str) -> Claim {
         // Data from before this run does not count. Any other data is not ours if our member was never added.
         let before = run.data_dir_before() == Some(dir);
         if run.identity() != Some(theirs) && !before {
-            return Claim::Overtaken(format!("{gone}, and {path} holds the data of member {}", theirs.member_id));
+            return Claim::Overtaken(message!("{gone}, and {path} holds the data of member {}", theirs.member_id));
         }
     }
     match at_our_url {
-        Some(other) => Claim::Overtaken(format!("{gone}, and {} ({}) has its peer URL", other.label(), other.id)),
+        Some(other) => Claim::Overtaken(message!("{gone}, and {} ({}) has its peer URL", other.label(), other.id)),
         None => Claim::Open,
     }
 }
 
 /// Returns why a run is over if another operator or tool starts its learner now.
-pub(super) fn shared(id: MemberId, shows: &str) -> String {
-    format!(
+pub(super) fn shared(id: MemberId, shows: &str) -> Message {
+    message!(
         "another operator or tool is joining this run's learner {id}: {shows} (if the learner catches up, a new {} takes it \
          over; or, {})",
-        runner!("join"),
+        runner!(Join),
         Remedy::remove(id, Only::NobodyJoins)
     )
 }
 
 /// Returns the failure of a run whose member or node was taken over by another operator or tool.
-pub(super) fn overtaken(why: &str) -> Failure {
-    Failure::new(Outcome::Overtaken, format!("the run is over: {why}; nothing was touched"))
+pub(super) fn overtaken(why: impl Into<Message>) -> Failure {
+    let why = why.into();
+    Failure::new(Outcome::Overtaken, message!("the run is over: {}; nothing was touched", why))
 }

@@ -7,6 +7,7 @@ use super::{Failure, Finding};
 use crate::cluster::View;
 use crate::cluster::same_data::{Agreement, Disagreement, compare_voters};
 use crate::diagnosis::explain_disagreement;
+use crate::message::Message;
 use crate::terms::{Outcome, Step};
 
 /// Returns an error if the voters that stay have different data. Any of them may lead while the learner catches up.
@@ -21,7 +22,9 @@ pub(super) async fn compare(run: &mut Run, view: &View) -> Result<Option<Finding
                 // The proof before the promotion compares the member lists.
                 let mut of_keys = found.iter().filter(|it| matches!(it, Disagreement::Revisions { .. }));
                 let Some(cause) = of_keys.next().map(explain_disagreement) else { return Ok(None) };
-                return Ok(Some(Finding::error(&cause.code, cause.message).with_remedy(cause.next_steps.join("; "))));
+                return Ok(Some(
+                    Finding::error(cause.code, cause.message).with_remedy(Message::join(&cause.next_steps, "; ")),
+                ));
             }
             Agreement::Unknown => {}
         }

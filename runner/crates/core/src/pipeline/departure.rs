@@ -23,5 +23,5 @@ pub(super) async fn examine(run: &Run, view: &View, leaving: &Member) -> Result<
 pub(super) async fn check(run: &mut Run, view: &View, leaving: &Member) -> Result<(), Failure> {
     let found = examine(run, view, leaving).await?;
     findings::tell_all(run, &found, &mut Counts::default());
-    find_refusal(Outcome::CheckRefused, "", &found).map_or(Ok(()), Err)
+    find_refusal(Outcome::CheckRefused, &found).map_or(Ok(()), Err)
 }

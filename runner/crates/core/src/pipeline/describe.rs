@@ -10,11 +10,12 @@ use super::findings::{self, Counts};
 use super::plan::workflow::Role;
 use super::run::Run;
 use super::{Failure, Finding, NodeSource, recent_history, repair};
-use crate::Problem;
 use crate::call_facts::CallFacts;
 use crate::change::{Change, Labels, Participant, find_contradiction};
 use crate::cluster::View;
+use crate::code::Code;
 use crate::terms::Outcome;
+use crate::{Problem, message};
 
 /// How long to wait for all Nodes. The API server is often away while etcd is unwell.
 const LABELS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -22,7 +23,7 @@ const LABELS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Describes the change as the plan has it, and reports an override. Sends no request.
 pub(super) fn describe_plan(run: &mut Run) {
     if let Some(reason) = run.policy().input.override_reason.clone() {
-        findings::warn(run, "emergency-override", &format!("the policy's verdicts are not obeyed: {reason}"));
+        findings::warn(run, Code::EmergencyOverride, format!("the policy's verdicts are not obeyed: {reason}"));
     }
     update_facts(run, None);
 }
@@ -43,7 +44,10 @@ pub(super) async fn describe_change(run: &mut Run, view: &View) -> Result<(), Fa
         if let Err(problem) = run.unless_interrupted(read_labels(&*nodes, &mut found)).await? {
             let finding = Finding {
                 remedy: problem.hints.into_iter().next(),
-                ..Finding::info("labels-unknown", format!("the plugins do not get the Nodes' labels: {}", problem.message))
+                ..Finding::info(
+                    Code::LabelsUnknown,
+                    message!("the plugins do not get the Nodes' labels: {}", problem.message),
+                )
             };
             findings::tell_all(run, &[finding], &mut Counts::default());
         }

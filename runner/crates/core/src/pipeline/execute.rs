@@ -14,7 +14,6 @@ use super::step::{begin, finish};
 use super::workflows::{Ending, Trial, check, describe_end, join, promote, remove};
 use super::{Launcher, RunPlan, Services, history, steps, summary};
 use crate::event::{Event, EventKind};
-use crate::printed_command::render_plainly;
 use crate::terms::{RunKind, Step};
 
 /// What a process does with a join.
@@ -125,7 +124,7 @@ async fn close(mut run: Run, ending: Ending, interrupt: &Interrupt) -> Conclusio
 
     let Ending { conclusion, is_changed, stays_open } = ending;
     if !stays_open && let Err(failure) = run.record(Record::Finished { outcome: conclusion.outcome }) {
-        tracing::warn!("{}", render_plainly(&failure.message));
+        tracing::warn!("{:?}", failure.message);
     }
 
     let mut finished = Event::now(describe_end(&run, &conclusion, is_changed));

@@ -1,14 +1,14 @@
 //! The one error type of steps and commands.
 
-use std::fmt;
 use std::ops::{Deref, DerefMut};
 
 use super::{Conclusion, PluginFault};
-use crate::Problem;
 use crate::cluster::{Class, ClusterError};
-use crate::printed_command::render_plainly;
-use crate::refusal::Code;
+use crate::code::Code;
+use crate::message::Message;
+use crate::message::testing::Plain;
 use crate::terms::Outcome;
+use crate::{Problem, message};
 
 /// Why a step or a command has not done its work.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,7 +44,7 @@ impl Failure {
 
     /// Adds a hint.
     #[must_use]
-    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: impl Into<Message>) -> Self {
         self.problem.hints.push(hint.into());
         self
     }
@@ -69,8 +69,8 @@ impl Failure {
     }
 
     /// Returns the message, with a refusal's codes in square brackets.
-    pub fn write_headline(&self) -> String {
-        self.codes.iter().fold(self.message.clone(), |text, code| format!("{text} [{}]", code.name()))
+    pub fn write_headline(&self) -> Message {
+        self.codes.iter().fold(self.message.clone(), |text, code| message!("{} [{code}]", text))
     }
 
     /// Creates the failure of an interrupted run (Ctrl-C or SIGTERM).
@@ -107,7 +107,7 @@ impl Failure {
         // Routine lines only hide a last line that has the cause.
         let is_routine = |line: &str| line.starts_with("info: ");
         let telling = earlier.iter().filter(|line| is_routine(last) || !is_routine(line));
-        failure.hints.extend(telling.map(|line| format!("it logged: {line}")));
+        failure.hints.extend(telling.map(|line| message!("it logged: {line}")));
         failure
     }
 
@@ -119,16 +119,17 @@ impl Failure {
     /// Creates the failure for a plugin that did not answer.
     pub(crate) fn plugin(plugin: &str, fault: &PluginFault) -> Self {
         let mut failure = Self::new(Outcome::PluginFailed, format!("{plugin}: {}", fault.message));
-        failure.hints.extend(fault.log.iter().rev().take(5).rev().map(|line| format!("{plugin} logged: {line}")));
+        failure.hints.extend(fault.log.iter().rev().take(5).rev().map(|line| message!("{plugin} logged: {line}")));
         failure
     }
 }
 
-/// Writes the headline and a line for each hint, without an invocation's flags.
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let text = self.hints.iter().fold(self.write_headline(), |text, hint| format!("{text}\nhint: {hint}"));
-        f.write_str(&render_plainly(&text))
+/// Writes the headline and a line for each hint.
+impl Plain for Failure {
+    type Text = String;
+
+    fn plain(&self) -> String {
+        self.hints.iter().fold(self.write_headline(), |text, hint| message!("{}\nhint: {}", text, hint)).plain()
     }
 }
 

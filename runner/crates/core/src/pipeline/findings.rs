@@ -9,7 +9,10 @@ use super::run::Run;
 use super::{Answer, Failure, Finding};
 use crate::clock;
 use crate::cluster::View;
-use crate::decision::{Ruling, describe_finding};
+use crate::code::Code;
+use crate::decision::Ruling;
+use crate::message::Message;
+use crate::pipeline::PluginFinding;
 use crate::terms::{Mode, Severity};
 
 /// The number of findings of each kind.
@@ -21,8 +24,8 @@ pub(super) struct Counts {
 }
 
 impl Counts {
-    fn take(&mut self, finding: &Finding, waived: bool) {
-        match finding.severity {
+    fn take(&mut self, severity: Severity, waived: bool) {
+        match severity {
             _ if waived => self.waived += 1,
             Severity::Warning => self.warnings += 1,
             Severity::Info | Severity::Error => self.others += 1,
@@ -42,14 +45,14 @@ impl Counts {
 }
 
 /// Reports a warning of runner itself.
-pub(super) fn warn(run: &mut Run, code: &str, message: &str) {
+pub(super) fn warn(run: &mut Run, code: Code, message: impl Into<Message>) {
     run.emit(Finding::warning(code, message).to_event());
 }
 
 /// Reports a refusal as a finding, which carries its code. Returns the failure that ends the step.
 pub(super) fn report(run: &mut Run, failure: Failure) -> Failure {
     if let Some(code) = failure.code() {
-        let finding = Finding { remedy: failure.hints.first().cloned(), ..Finding::error(code.name(), &failure.message) };
+        let finding = Finding { remedy: failure.hints.first().cloned(), ..Finding::error(code, &failure.message) };
         run.emit(finding.to_event());
     }
     Failure::new(failure.outcome, failure.problem)
@@ -58,15 +61,21 @@ pub(super) fn report(run: &mut Run, failure: Failure) -> Failure {
 /// Reports findings of runner itself, and counts them.
 pub(super) fn tell_all(run: &mut Run, findings: &[Finding], counts: &mut Counts) {
     for finding in findings {
-        counts.take(finding, false);
-        run.emit(describe_finding("runner", finding, None, false));
+        counts.take(finding.severity, false);
+        run.emit(finding.to_event());
     }
 }
 
 /// Judges a health check's answer, reports it, and counts its findings.
-pub(super) fn take(run: &mut Run, view: &View, answer: Answer<Vec<Finding>>, mode: Mode, counts: &mut Counts) -> Ruling {
+pub(super) fn take(
+    run: &mut Run,
+    view: &View,
+    answer: Answer<Vec<PluginFinding>>,
+    mode: Mode,
+    counts: &mut Counts,
+) -> Ruling {
     let ruling = Ruling::of_check(answer, mode, &view.list(), clock::now());
-    ruling.findings.iter().for_each(|(finding, waived)| counts.take(finding, waived.is_some()));
+    ruling.findings.iter().for_each(|(finding, waived)| counts.take(finding.severity, waived.is_some()));
     tell_ruling(run, &ruling);
     ruling
 }

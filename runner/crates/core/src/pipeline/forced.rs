@@ -4,6 +4,8 @@ use futures::future::join_all;
 
 use super::Finding;
 use crate::cluster::{Cluster, View};
+use crate::code::Code;
+use crate::message;
 use crate::terms::Severity;
 
 /// Asks each member that answers. A variable or a configuration file cannot be seen from here.
@@ -14,12 +16,12 @@ pub(crate) async fn find_forced(cluster: &dyn Cluster, view: &View) -> Vec<Findi
     let forced = answering.into_iter().zip(answers).filter(|(_, is_forced)| *is_forced == Some(true));
     let findings = forced.map(|(seen, _)| Finding {
         severity: Severity::Error,
-        code: "member-forced".to_owned(),
-        message: format!(
+        code: Code::MemberForced,
+        message: message!(
             "{} runs with --force-new-cluster: its next restart would drop all other members, and the writes that it has missed",
             seen.member.label()
         ),
-        remedy: Some("take that flag out of its manifest or unit, and only then restart its etcd".to_owned()),
+        remedy: Some("take that flag out of its manifest or unit, and only then restart its etcd".into()),
         member: Some(seen.member.id.to_string()),
     });
     findings.collect()

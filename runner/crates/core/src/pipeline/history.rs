@@ -10,6 +10,7 @@ use super::{findings, repair, summary};
 use crate::change::ChangeKind;
 use crate::clock;
 use crate::cluster::{Class, ClusterError, MemberList, Reason, Result};
+use crate::code::Code;
 use crate::history::{ClusterHistory, HistoryEntry, MemberRequest, MemberRole, Scope};
 use crate::terms::Outcome;
 
@@ -76,7 +77,7 @@ pub(super) async fn complete(run: &mut Run, ending: &Ending, fresh: Option<Fresh
         write(run, &draft, fresh, Scope::Voters, false).await
     };
     if let Some(Err(why)) = interrupt.leave.run_until_cancelled(complete).await {
-        findings::warn(run, "history-not-written", &format!("the cluster's history may lack this run, or its end: {why}"));
+        findings::warn(run, Code::HistoryNotWritten, format!("the cluster's history may lack this run, or its end: {why}"));
     }
 }
 

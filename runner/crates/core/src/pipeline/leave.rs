@@ -9,10 +9,10 @@ use tokio::time::{Instant, sleep};
 
 use super::{Failure, Identity};
 use crate::cluster::{Class, Cluster, ClusterError, MemberList, Reason};
+use crate::code::Code;
 use crate::diagnosis::Survey;
-use crate::refusal::Code;
-use crate::runner;
 use crate::terms::Outcome;
+use crate::{message, runner};
 
 /// How long to wait for a cluster that answers but has no leader: several elections.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -84,13 +84,13 @@ fn reconcile(lists: Vec<(String, MemberList)>, member: Identity, is_founder: boo
     if let (Some((with, _)), Some((without, _))) = (find(true), find(false)) {
         let text = format!("{with} lists member {id} and {without} does not: they may be two clusters with one id");
         return Err(Failure::refusal(Code::MemberListsDiffer, text)
-            .hint(format!(
+            .hint(message!(
                 "{} compares the two; if a removed member runs again, stop it permanently first",
-                runner!("status")
+                runner!(Status)
             ))
-            .hint(format!(
+            .hint(message!(
                 "if {} has made one of them, give that one alone as --endpoints, with --after-recovery",
-                runner!("recover").mentioned()
+                runner!(Recover).mentioned()
             )));
     }
     let (endpoints, mut lists): (Vec<_>, Vec<_>) = lists.into_iter().unzip();
@@ -116,6 +116,7 @@ fn explain_silence(errors: &[ClusterError]) -> Failure {
 mod tests {
     use super::*;
     use crate::cluster::{Member, MemberId};
+    use crate::message::testing::Plain as _;
 
     const OURS: Identity = Identity { cluster_id: 7, member_id: MemberId(1) };
 
@@ -141,7 +142,7 @@ mod tests {
     #[test]
     fn the_words_are_pinned() {
         let differing = reconcile(vec![answer("a", &[9]), answer("b", &[1, 2])], OURS, false).unwrap_err();
-        insta::assert_snapshot!(format!("{differing}\n\n{}", refuse_other_cluster("a", 8, OURS)), @r"
+        insta::assert_snapshot!(format!("{}\n\n{}", differing.plain(), refuse_other_cluster("a", 8, OURS).plain()), @r"
         b lists member 1 and a does not: they may be two clusters with one id [member-lists-differ]
         hint: `runner status` compares the two; if a removed member runs again, stop it permanently first
         hint: if `runner recover` has made one of them, give that one alone as --endpoints, with --after-recovery

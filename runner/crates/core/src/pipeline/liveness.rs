@@ -4,8 +4,8 @@ use futures::future::join_all;
 
 use super::Failure;
 use crate::cluster::{Cluster, ClusterError, Member, MemberView, Reason, Result as ClusterResult, View};
-use crate::runner;
 use crate::terms::Outcome;
+use crate::{message, runner};
 
 /// Whether a member takes part in the cluster, even if it does not answer this node: behind a firewall, with an expired
 /// certificate, or while it is defragmented. The leader knows, and the other members may; if none of them tells, the
@@ -29,9 +29,9 @@ pub async fn surely_takes_part(cluster: &dyn Cluster, view: &View, seen: &Member
         Err(error) => {
             let label = seen.member.label();
             let text = format!("{label} does not answer, and the other members do not tell whether it runs: {error}");
-            Err(Failure::new(Outcome::CheckRefused, text).hint(format!(
+            Err(Failure::new(Outcome::CheckRefused, text).hint(message!(
                 "look at its machine; if that is lost, {} removes the member",
-                runner!("remove {}", seen.member.id)
+                runner!(Remove, seen.member.id)
             )))
         }
     }

@@ -25,7 +25,7 @@ pub use ports::launcher::{
 pub use ports::lock::{JoinLock, Queue};
 pub use ports::platform::Platform;
 pub use ports::policy_engine::{
-    Answer, Finding, Newcomer, PluginFault, PolicyEngine, PolicyUpdate, Readiness, Refreshed, Sample, Verdict,
+    Answer, Newcomer, PluginFault, PolicyEngine, PolicyUpdate, Readiness, Refreshed, Sample, Verdict,
 };
 pub use ports::services::Services;
 pub use ports::successor::SuccessorNode;
@@ -39,6 +39,7 @@ pub use versions::find_untested;
 pub use waiver::Waiver;
 pub use workflows::Trial;
 
+pub use crate::finding::{Finding, PluginFinding};
 pub use crate::terms::{FailurePolicy, FaultKind, Mode, OnApprovalTimeout, Outcome, Severity, SilentLearner, StaleLearner};
 
 pub mod absent;

@@ -8,15 +8,16 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{Answer, Finding, Newcomer, PolicyEngine, Sample, Verdict};
+use super::{Answer, Newcomer, PolicyEngine, Sample, Verdict};
 use crate::call_facts::CallFacts;
 use crate::cluster::{MemberId, View};
+use crate::pipeline::PluginFinding;
 use crate::terms::Mode;
 
 /// The questions that are still open. Dropping them ends the calls.
 #[derive(Default)]
 pub(super) struct Monitored {
-    checks: Option<(Arc<View>, Call<Vec<Finding>>)>,
+    checks: Option<(Arc<View>, Call<Vec<PluginFinding>>)>,
     promotion: Option<Call<Verdict>>,
     /// Until when a promotion plugin does not want to be asked.
     due: Option<Instant>,
@@ -25,7 +26,7 @@ pub(super) struct Monitored {
 /// The plugins' answers to one question.
 pub(super) enum Answers {
     /// The results of the health checks, and the observation that was checked.
-    Checks(Arc<View>, Vec<Answer<Vec<Finding>>>),
+    Checks(Arc<View>, Vec<Answer<Vec<PluginFinding>>>),
     /// The verdicts about the promotion.
     Promotion(Vec<Answer<Verdict>>),
 }

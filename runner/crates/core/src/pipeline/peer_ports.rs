@@ -9,9 +9,11 @@ use tokio::time::sleep;
 
 use super::Finding;
 use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, Result, View};
+use crate::code::Code;
 use crate::diagnosis::find_local_peer_url;
+use crate::message::Message;
 use crate::terms::Severity;
-use crate::{clock, human};
+use crate::{clock, human, message};
 
 /// The pause before the voters are asked again if none of them answered: a lost packet must not refuse a join.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -64,9 +66,9 @@ fn refused(answers: &[(&MemberView, Answer)]) -> Option<Finding> {
     };
     let wrong_urls = errors.iter().filter_map(|(voter, _)| find_local_peer_url(voter));
     let mut remedies: Vec<_> =
-        wrong_urls.map(|cause| format!("{}: {}", cause.message, cause.next_steps.join("; "))).collect();
+        wrong_urls.map(|cause| message!("{}: {}", cause.message, Message::join(&cause.next_steps, "; "))).collect();
     if remedies.len() < errors.len() {
-        remedies.push(remedy.to_owned());
+        remedies.push(remedy.into());
     }
     let each: Vec<_> = errors.iter().map(|(voter, error)| format!("{}: {error}", voter.member.label())).collect();
     let (severity, who) = match errors.len() == answers.len() {
@@ -78,7 +80,10 @@ fn refused(answers: &[(&MemberView, Answer)]) -> Option<Finding> {
             format!("{} of {} voters do not accept this node at their peer port", errors.len(), answers.len()),
         ),
     };
-    Some(Finding::new(severity, "peer-port-refuses", format!("{who}: {}", each.join("; "))).with_remedy(remedies.join("; ")))
+    Some(
+        Finding::new(severity, Code::PeerPortRefuses, format!("{who}: {}", each.join("; ")))
+            .with_remedy(Message::join(&remedies, "; ")),
+    )
 }
 
 /// Compares the voters' clocks with this node's.
@@ -95,9 +100,9 @@ fn clocks(answers: &[(&MemberView, Answer)], now: Timestamp) -> Option<Finding> 
     );
     Some(Finding {
         severity: Severity::Warning,
-        code: "clock-differs".to_owned(),
-        message: text,
-        remedy: Some("set the clocks by NTP; `timedatectl` shows whether this node's is synchronised".to_owned()),
+        code: Code::ClockDiffers,
+        message: text.into(),
+        remedy: Some("set the clocks by NTP; `timedatectl` shows whether this node's is synchronised".into()),
         member: Some(voter.member.id.to_string()),
     })
 }
@@ -106,6 +111,7 @@ fn clocks(answers: &[(&MemberView, Answer)], now: Timestamp) -> Option<Finding> 
 mod tests {
     use super::*;
     use crate::cluster::Member;
+    use crate::message::testing::Plain as _;
 
     fn voter(name: &str) -> MemberView {
         let member =
@@ -114,7 +120,7 @@ mod tests {
     }
 
     fn said(finding: Option<Finding>) -> String {
-        finding.map_or_else(|| "nothing".to_owned(), |f| format!("{:?}: {}", f.severity, f.message))
+        finding.map_or_else(|| "nothing".to_owned(), |f| format!("{:?}: {}", f.severity, f.message.plain()))
     }
 
     #[test]

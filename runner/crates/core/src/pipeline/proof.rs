@@ -12,10 +12,10 @@ use crate::cluster::same_data::describe_other_members;
 use crate::cluster::{
     Class, Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Result, VOTER_APPLY_TIMEOUT, View, quorum,
 };
+use crate::code::Code;
 use crate::diagnosis::Fact;
 use crate::pipeline::Failure;
-use crate::refusal::Code;
-use crate::runner;
+use crate::{message, runner};
 
 /// How long the learner may take to apply the entry: ten heartbeats with etcd's defaults. A learner
 /// that needs longer would delay every write once its vote is needed.
@@ -375,7 +375,7 @@ fn refuse_lower_revision(reached: u64, wanted: u64) -> Failure {
         "the learner lacks the cluster's data: it has applied the whole log, but is at revision {reached} instead of {wanted}"
     );
     Failure::refusal(Code::LearnerDataDiffers, text)
-        .hint(format!("run {}, which compares the voters' data", runner!("status")))
+        .hint(message!("run {}, which compares the voters' data", runner!(Status)))
         .hint("if this cluster was restored, its etcdutl may be newer than its etcd: restore it with the etcdutl of its own version")
 }
 

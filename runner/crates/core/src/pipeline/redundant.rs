@@ -5,10 +5,11 @@ use super::plan::workflow::Role;
 use super::run::Run;
 use super::{Failure, Finding, Running};
 use crate::cluster::{MemberView, View};
+use crate::code::Code;
 use crate::terms::Severity;
 
 /// Findings about the risk of one more voter.
-const NEW_VOTER_CODES: [&str; 2] = ["quorum-at-risk", "two-voters"];
+const NEW_VOTER_CODES: [Code; 2] = [Code::QuorumAtRisk, Code::TwoVoters];
 
 /// Whether the node's member already runs in the role that a new run asks for.
 pub(super) async fn is_redundant(run: &Run, view: &View) -> Result<bool, Failure> {
@@ -30,7 +31,7 @@ pub(super) async fn is_redundant(run: &Run, view: &View) -> Result<bool, Failure
 /// Lets no member's trouble refuse a run that changes nothing. Errors in the run's own settings
 /// stay, because `runner start` would use them.
 pub(super) fn soften(findings: &mut Vec<Finding>) {
-    findings.retain(|finding| !NEW_VOTER_CODES.contains(&finding.code.as_str()));
+    findings.retain(|finding| !NEW_VOTER_CODES.contains(&finding.code));
     for finding in findings.iter_mut().filter(|finding| finding.severity == Severity::Error && finding.member.is_some()) {
         finding.severity = Severity::Warning;
     }

@@ -13,8 +13,8 @@ use super::{Failure, JoinLock};
 use crate::clock::Moment;
 use crate::cluster::oracle::{Change, Forecast, Situation};
 use crate::cluster::{Class, Cluster, ClusterError, Member, MemberId, MemberView, Reason, View, quorum};
-use crate::runner;
 use crate::terms::Outcome;
+use crate::{message, runner};
 
 pub(crate) mod refusals;
 
@@ -84,9 +84,9 @@ pub async fn observe_led(cluster: &dyn Cluster, endpoints: &[String]) -> Result<
     loop {
         let failure = match View::read(cluster, endpoints).await {
             Ok(view) if view.get_leader_status().is_some() => return Ok(view),
-            Ok(_) => Failure::new(Outcome::Unreachable, "the cluster's leader cannot be reached").hint(format!(
+            Ok(_) => Failure::new(Outcome::Unreachable, "the cluster's leader cannot be reached").hint(message!(
                 "{} names it: add a URL that leads to it to --endpoints, or run the command on its node",
-                runner!("status")
+                runner!(Status)
             )),
             Err(error) => {
                 let failure = Failure::cluster("cannot read the cluster", &error);
@@ -189,13 +189,13 @@ pub(super) async fn locked(
     if requested && !answers && chosen.voter() {
         let text = format!("the removal of {} was requested, and the cluster has stopped answering", chosen.label());
         return Err(Failure::new(Outcome::Stuck, text)
-            .hint(format!("make sure that the other voters run and reach each other, then look at {}", runner!("status"))));
+            .hint(message!("make sure that the other voters run and reach each other, then look at {}", runner!(Status))));
     }
     ended.map_err(|mut failure| {
         if requested {
-            failure.message.push_str(&format!(
+            failure.message.push(&message!(
                 "; its removal was requested, and may take effect all the same: look at {}",
-                runner!("status")
+                runner!(Status)
             ));
         }
         failure

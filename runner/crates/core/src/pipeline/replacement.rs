@@ -4,8 +4,8 @@ use super::plan::workflow::RemovalCondition;
 use super::removal::check_removal;
 use super::{Failure, Replaced, observe_led, surely_takes_part, takes_part};
 use crate::cluster::{Cluster, Member, MemberId, MemberView, View};
-use crate::runner;
 use crate::terms::Outcome;
+use crate::{message, runner};
 
 /// Plans the replacement of this member. A voter that works leaves last; any other member leaves
 /// first. Changes no member and no key.
@@ -32,7 +32,7 @@ pub async fn plan_replacement(cluster: &dyn Cluster, view: &View, id: MemberId) 
             seen.describe_fault()
         );
         return Err(refuse(text)
-            .hint(format!("first run {}, which also looks for a second cluster at that address", runner!("status")))
+            .hint(message!("first run {}, which also looks for a second cluster at that address", runner!(Status)))
             .hint(
                 "let this node reach its client URL, and run the command again; or stop it first, if it is to leave at once",
             ));
@@ -63,7 +63,10 @@ pub fn check_promotable(member: &Member, replaces: bool) -> Result<(), Failure> 
     }
     if member.learner && !member.started() {
         return Err(Failure::new(Outcome::CheckRefused, format!("{label} was added, but its etcd has not started")).hint(
-            format!("start it first; if its node joins with runner, {} on that node does both", runner!("join").elsewhere()),
+            message!(
+                "start it first; if its node joins with runner, {} on that node does both",
+                runner!(Join).on_new_node()
+            ),
         ));
     }
     Ok(())
@@ -86,13 +89,14 @@ pub async fn check_lost_voter(
     }
     if surely_takes_part(cluster, view, old).await? {
         let hint = match old.healthy() {
-            true => format!(
+            true => message!(
                 "once all voters are healthy, promote {} without --replace, and then {}",
                 learner.label(),
-                runner!("remove {}", old.member.id)
+                runner!(Remove, old.member.id)
             ),
-            false => "the leader hears from it: let this machine reach its client URL; or stop it first, if it is to leave"
-                .to_owned(),
+            false => {
+                "the leader hears from it: let this machine reach its client URL; or stop it first, if it is to leave".into()
+            }
         };
         return Err(Failure::new(Outcome::CheckRefused, format!("--replace: {label} is running")).hint(hint));
     }

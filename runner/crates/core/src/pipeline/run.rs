@@ -16,9 +16,10 @@ use crate::call_facts::CallFacts;
 use crate::change::Change;
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason, Result as ClusterResult, View};
 use crate::event::{Event, EventKind};
-use crate::runner;
+use crate::message::Message;
 use crate::summary::PolicySummary;
 use crate::terms::Outcome;
+use crate::{message, runner};
 
 mod own_node;
 pub(super) mod state;
@@ -121,7 +122,8 @@ impl Run {
 
     /// Adds a hint that names `runner resume`, `rollback` or `start`. Those commands read this
     /// node's journal, which only a join has.
-    pub(super) fn offer_recovery(&self, failure: Failure, hint: &str) -> Failure {
+    pub(super) fn offer_recovery(&self, failure: Failure, hint: impl Into<Message>) -> Failure {
+        let hint = hint.into();
         match self.workflow {
             Workflow::Join(_) => failure.hint(hint),
             Workflow::Promote(_) | Workflow::Remove(_) => failure,
@@ -156,11 +158,11 @@ impl Run {
     }
 
     /// Sends an event to the event sink, and keeps it for the notifiers.
-    pub(super) fn emit(&mut self, kind: EventKind) {
+    pub(super) fn emit(&mut self, kind: EventKind<Message>) {
         let event = Event::now(kind);
         let kept = !matches!(event.kind, EventKind::SyncProgress(_) | EventKind::PluginLog { .. });
         if kept && self.reports.events.len() < EVENTS_KEPT {
-            self.reports.events.push((self.services.complete_event)(event.clone()));
+            self.reports.events.push(event.clone().render(&*self.services.outside_renderer));
         }
         self.services.sink.emit(event);
     }
@@ -362,18 +364,12 @@ impl Run {
 pub fn journal_failure(error: &JournalError) -> Failure {
     let failure = Failure::new(Outcome::RolledBack, error.to_string());
     match error {
-        JournalError::Busy { .. } => failure.hint(format!("wait for it to end; {} shows what it is doing", runner!("status"))),
-        JournalError::Untrusted { .. } => failure.hint(format!(
-            "check who created it (`ls -ld`); if runner wrote it, compare it with {}, then make sure that only you own \
-             and can write to it and its directory (chown, chmod go-w)",
-            runner!("status").elsewhere()
-        )),
+        JournalError::Busy { .. } => failure.hint(message!("wait for it to end; {} shows what it is doing", runner!(Status))),
+        JournalError::Untrusted { .. } => failure.hint(message!("check who created it (`ls -ld`); if runner wrote it, compare it with {}, then make sure that only you own \
+             and can write to it and its directory (chown, chmod go-w)", runner!(Status).elsewhere())),
         JournalError::Io { .. } => {
             failure.hint("nothing is changed in the cluster without a journal: check the disk and --state-dir")
         }
-        JournalError::Damaged { .. } => failure.hint(format!(
-            "compare {} with the readable lines, finish or undo by hand what the run left unfinished, then move the file aside",
-            runner!("status").elsewhere()
-        )),
+        JournalError::Damaged { .. } => failure.hint(message!("compare {} with the readable lines, finish or undo by hand what the run left unfinished, then move the file aside", runner!(Status).elsewhere())),
     }
 }

@@ -6,15 +6,16 @@ use tokio::time::Instant;
 use super::Failure;
 use super::run::Run;
 use crate::event::EventKind;
+use crate::message::Message;
 use crate::terms::Step;
 
 /// Why an undo failed. The operator must act then.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct UndoError {
     /// What went wrong, in one sentence.
-    pub(super) error: String,
+    pub(super) error: Message,
     /// What the operator must do.
-    pub(super) remedy: String,
+    pub(super) remedy: Message,
 }
 
 /// The work of a step. It checks the current state first, so that a second call changes nothing
@@ -72,7 +73,7 @@ pub(super) async fn undo_step(run: &mut Run, step: &dyn Reversible) -> Result<()
     match step.undo(run).await {
         Ok(None) => Ok(()),
         Ok(Some(summary)) => {
-            run.emit(EventKind::Undone { step: name, summary });
+            run.emit(EventKind::Undone { step: name, summary: summary.into() });
             Ok(())
         }
         Err(error) => {
@@ -90,5 +91,5 @@ pub(super) fn begin(run: &mut Run, step: Step) -> Instant {
 
 /// Reports what a step has done.
 pub(super) fn finish(run: &mut Run, step: Step, began: Instant, summary: String) {
-    run.emit(EventKind::StepFinished { step, duration: began.elapsed(), summary });
+    run.emit(EventKind::StepFinished { step, duration: began.elapsed(), summary: summary.into() });
 }

@@ -2,8 +2,9 @@
 
 use super::Finding;
 use crate::cluster::{Cluster, Version, View};
-use crate::etcdctl;
+use crate::code::Code;
 use crate::terms::Severity;
+use crate::{etcdctl, message};
 
 /// A defect of released versions that affects a join.
 struct Trap {
@@ -11,7 +12,7 @@ struct Trap {
     line: (u32, u32),
     patches: std::ops::RangeInclusive<u32>,
     severity: Severity,
-    code: &'static str,
+    code: Code,
     what: &'static str,
     fixed: &'static str,
 }
@@ -22,7 +23,7 @@ const TRAPS: &[Trap] = &[
         line: (3, 5),
         patches: 1..=19,
         severity: Severity::Warning,
-        code: "promotion-not-persisted",
+        code: Code::PromotionNotPersisted,
         what: "does not write promotions to its v3 store: after an upgrade to 3.6 a promoted voter comes back as a learner (etcd#19557)",
         fixed: "3.5.26",
     },
@@ -30,7 +31,7 @@ const TRAPS: &[Trap] = &[
         line: (3, 5),
         patches: 20..=23,
         severity: Severity::Warning,
-        code: "promotion-inherited",
+        code: Code::PromotionInherited,
         what: "can take over bad membership data with a snapshot from a member of 3.5.19 or older (etcd#20793)",
         fixed: "3.5.26",
     },
@@ -38,7 +39,7 @@ const TRAPS: &[Trap] = &[
         line: (3, 6),
         patches: 0..=3,
         severity: Severity::Error,
-        code: "promotion-replay",
+        code: Code::PromotionReplay,
         what: "fails to start when it replays a promotion (etcd#20340)",
         fixed: "3.6.4",
     },
@@ -46,7 +47,7 @@ const TRAPS: &[Trap] = &[
         line: (3, 4),
         patches: 0..=15,
         severity: Severity::Error,
-        code: "promotion-quorum",
+        code: Code::PromotionQuorum,
         what: "counts the quorum wrongly when a learner is promoted (etcd#11640)",
         fixed: "3.4.16",
     },
@@ -126,7 +127,7 @@ fn asides(everyone: impl Iterator<Item = Version>) -> Vec<Finding> {
         let fixed = of.iter().map(|a| a.fixed).max()?;
         let what: Vec<&str> = of.iter().map(|a| a.what).collect();
         Some(
-            Finding::info("version-defects", format!("etcd {version} {}", what.join(", ")))
+            Finding::info(Code::VersionDefects, format!("etcd {version} {}", what.join(", ")))
                 .with_remedy(format!("upgrade to {}.{}.{fixed} or later", version.major, version.minor)),
         )
     };
@@ -138,7 +139,8 @@ fn asides(everyone: impl Iterator<Item = Version>) -> Vec<Finding> {
 pub fn find_untested(view: &View, newcomer: Option<&str>) -> Vec<Finding> {
     let members = view.members.iter().filter_map(|member| Some(member.status.as_ref().ok()?.version.as_str()));
     let versions: std::collections::BTreeSet<Version> = members.chain(newcomer).filter_map(Version::parse).collect();
-    let finding = |message| Finding::warning("version-untested", message).with_remedy("use a newer runner if there is one");
+    let finding =
+        |message| Finding::warning(Code::VersionUntested, message).with_remedy("use a newer runner if there is one");
     versions.into_iter().filter_map(Version::warn_if_untested).map(finding).collect()
 }
 
@@ -151,15 +153,15 @@ pub(super) async fn check_downgrade(cluster: &dyn Cluster, view: &View, findings
     let Some(endpoint) = newest.and_then(|voter| voter.endpoint.as_deref()) else { return };
     let Ok(Some(target)) = cluster.downgrade_target(endpoint).await else { return };
 
-    findings.retain(|finding| finding.code != "version-skew");
+    findings.retain(|finding| finding.code != Code::VersionSkew);
     findings.push(
         Finding::error(
-            "downgrade-enabled",
+            Code::DowngradeEnabled,
             format!("the cluster is being downgraded to {target}, and etcd starts no new member meanwhile"),
         )
-        .with_remedy(format!(
+        .with_remedy(message!(
             "finish the downgrade, or cancel it with {}; it does not finish while a lost member is listed",
-            etcdctl!("downgrade cancel")
+            etcdctl!(DowngradeCancel)
         )),
     );
 }
@@ -181,8 +183,8 @@ pub(super) fn judge(members: &[(String, Version)], newcomer: Option<Version>) ->
             findings.push(Finding {
                 severity: trap.severity,
                 code: trap.code.to_owned(),
-                message: format!("the etcd version of {} {}", bad.join(", "), trap.what),
-                remedy: Some(format!("upgrade to {} or later", trap.fixed)),
+                message: message!("the etcd version of {} {}", bad.join(", "), trap.what),
+                remedy: Some(message!("upgrade to {} or later", trap.fixed)),
                 member: None,
             });
         }
@@ -196,7 +198,7 @@ pub(super) fn judge(members: &[(String, Version)], newcomer: Option<Version>) ->
         if newcomer.major != lowest.0 || minor < low || minor > low + 1 {
             findings.push(
                 Finding::error(
-                    "version-skew",
+                    Code::VersionSkew,
                     format!(
                         "etcd {newcomer} cannot join a cluster of version {}.{low}: etcd would refuse it at start",
                         lowest.0
@@ -212,33 +214,34 @@ pub(super) fn judge(members: &[(String, Version)], newcomer: Option<Version>) ->
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::message::testing::Plain as _;
 
-    fn codes(members: &[&str], newcomer: &str) -> Vec<String> {
+    fn codes(members: &[&str], newcomer: &str) -> Vec<Code> {
         let members: Vec<_> = members.iter().map(|v| ("m".to_owned(), Version::parse(v).unwrap())).collect();
         judge(&members, Version::parse(newcomer)).into_iter().map(|f| f.code).collect()
     }
 
     #[test]
     fn skew_and_traps() {
-        assert_eq!(codes(&["3.5.35", "3.5.35"], "3.5.35"), [] as [&str; 0]);
-        assert_eq!(codes(&["3.5.35"], "3.6.18"), [] as [&str; 0]);
-        assert_eq!(codes(&["3.5.35", "3.6.18"], "3.5.35"), [] as [&str; 0]);
-        assert_eq!(codes(&["3.6.18"], "3.5.35"), ["version-skew"]);
-        assert_eq!(codes(&["3.4.44"], "3.6.18"), ["version-skew"]);
-        assert_eq!(codes(&["3.5.16"], "3.5.35"), ["promotion-not-persisted", "version-defects"]);
-        assert_eq!(codes(&["3.6.18"], "3.6.2"), ["promotion-replay", "version-defects"]);
-        assert_eq!(codes(&["3.5.25"], "3.5.25"), ["version-defects"]);
+        assert_eq!(codes(&["3.5.35", "3.5.35"], "3.5.35"), [] as [Code; 0]);
+        assert_eq!(codes(&["3.5.35"], "3.6.18"), [] as [Code; 0]);
+        assert_eq!(codes(&["3.5.35", "3.6.18"], "3.5.35"), [] as [Code; 0]);
+        assert_eq!(codes(&["3.6.18"], "3.5.35"), [Code::VersionSkew]);
+        assert_eq!(codes(&["3.4.44"], "3.6.18"), [Code::VersionSkew]);
+        assert_eq!(codes(&["3.5.16"], "3.5.35"), [Code::PromotionNotPersisted, Code::VersionDefects]);
+        assert_eq!(codes(&["3.6.18"], "3.6.2"), [Code::PromotionReplay, Code::VersionDefects]);
+        assert_eq!(codes(&["3.5.25"], "3.5.25"), [Code::VersionDefects]);
     }
 
     #[test]
     fn what_a_join_does_not_meet_is_said_once_for_each_version() {
         let old = Version::parse("3.5.6").unwrap();
         let members: Vec<_> = ["m1", "m2"].map(|m| (m.to_owned(), old)).into();
-        let said: Vec<_> = judge(&members, Some(old)).into_iter().filter(|f| f.code == "version-defects").collect();
+        let said: Vec<_> = judge(&members, Some(old)).into_iter().filter(|f| f.code == Code::VersionDefects).collect();
         let [finding] = said.as_slice() else { panic!("{said:?}") };
-        assert_eq!(finding.remedy.as_deref(), Some("upgrade to 3.5.31 or later"));
+        assert_eq!(finding.remedy.plain().as_deref(), Some("upgrade to 3.5.31 or later"));
         for issue in ["etcd#15096", "etcd#20896", "etcd#21694"] {
-            assert!(finding.message.contains(issue), "{}", finding.message);
+            assert!(finding.message.plain().contains(issue), "{}", finding.message.plain());
         }
         assert!(judge(&[], Version::parse("3.7.5")).is_empty());
     }

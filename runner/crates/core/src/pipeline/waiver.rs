@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::Finding;
 use crate::cluster::MemberList;
-use crate::event::EventKind;
+use crate::code::Code;
+use crate::pipeline::PluginFinding;
 use crate::terms::Severity;
 
 /// An accepted finding, which does not refuse the join.
@@ -25,7 +26,7 @@ pub struct Waiver {
 
 impl Waiver {
     /// Whether the waiver is about this finding, expired or not.
-    pub(crate) fn covers(&self, finding: &Finding, list: &MemberList) -> bool {
+    pub(crate) fn covers(&self, finding: &PluginFinding, list: &MemberList) -> bool {
         let about = |wanted: &String| {
             finding.member.as_ref().is_some_and(|member| {
                 let named = list.members.iter().find(|m| m.id.to_string() == *member).map(|m| m.name.as_str());
@@ -40,9 +41,9 @@ impl Waiver {
         self.until.is_some_and(|until| now >= until)
     }
 
-    /// Returns the event for an expired waiver: a warning if the waiver is still `needed`, because there is a finding
+    /// Returns the finding for an expired waiver: a warning if the waiver is still `needed`, because there is a finding
     /// that it would cover.
-    pub(crate) fn expiry(&self, plugin: &str, needed: bool) -> EventKind {
+    pub(crate) fn expiry(&self, plugin: &str, needed: bool) -> Finding {
         let until = self.until.map(|until| until.to_string()).unwrap_or_default();
         let severity = if needed { Severity::Warning } else { Severity::Info };
         let message = format!(
@@ -50,13 +51,13 @@ impl Waiver {
             self.code, self.reason
         );
         let remedy = "fix what it covers, or give it a later date; remove a waiver that is no longer needed";
-        let mut finding = Finding::new(severity, "waiver-expired", message).with_remedy(remedy);
+        let mut finding = Finding::new(severity, Code::WaiverExpired, message).with_remedy(remedy);
         finding.member.clone_from(&self.member);
-        finding.to_event()
+        finding
     }
 
     /// Returns a warning if the waiver misses one of these errors only because that error names no member.
-    pub(crate) fn explain_miss(&self, plugin: &str, errors: &[Finding]) -> Option<EventKind> {
+    pub(crate) fn explain_miss(&self, plugin: &str, errors: &[PluginFinding]) -> Option<Finding> {
         let member = self.member.as_ref()?;
         if !errors.iter().any(|error| error.code == self.code && error.member.is_none()) {
             return None;
@@ -66,7 +67,7 @@ impl Waiver {
             self.code
         );
         let remedy = "remove `member` from the waiver to waive every finding with this code";
-        Some(Finding::warning("waiver-unmatched", message).with_remedy(remedy).to_event())
+        Some(Finding::warning(Code::WaiverUnmatched, message).with_remedy(remedy))
     }
 }
 
@@ -80,9 +81,9 @@ mod tests {
         Waiver { code: "old".into(), member: member.map(str::to_owned), until: None, reason: "r".into() }
     }
 
-    fn finding(code: &str, member: Option<&str>) -> Finding {
+    fn finding(code: &str, member: Option<&str>) -> PluginFinding {
         let member = member.map(str::to_owned);
-        Finding { severity: Severity::Error, code: code.into(), message: "m".into(), remedy: None, member }
+        PluginFinding { severity: Severity::Error, code: code.into(), message: "m".into(), remedy: None, member }
     }
 
     #[test]

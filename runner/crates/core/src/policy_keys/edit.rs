@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{MAX_POLICIES, PolicyKeys, RETIRED_KEY, StoredPolicy};
+use crate::code::Code;
 use crate::pipeline::Failure;
-use crate::refusal::Code;
 use crate::requirement::{PolicyId, Requirement};
-use crate::runner;
 use crate::stored_key::{self, KeyError};
+use crate::{message, runner};
 
 /// How many digests the cluster remembers for each name.
 const MAX_RETIRED_PER_NAME: usize = 20;
@@ -35,7 +35,7 @@ impl PolicyKeys {
                 Code::TooManyPolicies,
                 format!("the cluster stores {MAX_POLICIES} policies already"),
             )
-            .hint(format!("put the plugins into one of those that {} lists", runner!("policy get"))));
+            .hint(message!("put the plugins into one of those that {} lists", runner!(PolicyGet))));
         }
 
         let before = before.map(|before| before.id);
@@ -161,7 +161,7 @@ fn forget_oldest(retired: &mut Vec<PolicyId>) {
 
 fn refuse_outdated(message: String) -> Failure {
     Failure::refusal(Code::PolicyOutdated, message)
-        .hint(format!("this file may be stale: {} shows what the cluster has now", runner!("policy get")))
+        .hint(message!("this file may be stale: {} shows what the cluster has now", runner!(PolicyGet)))
         .hint("only if exactly this policy is to apply again for all nodes, add --go-back")
         .hint("a pipeline that applies the head of a Git branch should always pass --go-back, so that a revert works")
 }

@@ -1,4 +1,5 @@
 use super::*;
+use crate::message::testing::Plain as _;
 
 fn name(version: &str) -> PolicyId {
     PolicyId::new("prod".to_owned(), format!("sha256:{version}"))
@@ -28,7 +29,7 @@ fn a_replaced_or_deleted_policy_comes_back_only_on_purpose() {
 
     let deleted = keys.without_stored("prod").unwrap();
     assert!(deleted.list_stored().is_empty() && deleted.without_stored("prod").unwrap() == deleted);
-    insta::assert_snapshot!(deleted.with_stored(&make("2"), false).unwrap_err(), @r"
+    insta::assert_snapshot!(deleted.with_stored(&make("2"), false).unwrap_err().plain(), @r"
     the cluster has had the policy prod (sha256:2), and it was replaced or deleted [policy-outdated]
     hint: this file may be stale: `runner policy get` shows what the cluster has now
     hint: only if exactly this policy is to apply again for all nodes, add --go-back

@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use runner_config::document::{Diagnostic, Format};
 use runner_config::grants::Capability;
-use runner_core::Problem;
-use runner_core::runner;
+use runner_core::{Problem, message, runner};
 use runner_host::{About, Role};
 
 /// The project file's name.
@@ -111,9 +110,9 @@ impl Project {
         let dir = dir.as_ref();
         let file = dir.join(PROJECT_FILE);
         if !file.exists() {
-            return Err(Problem::new(format!("there is no {PROJECT_FILE} in {}", dir.display())).hint(format!(
+            return Err(Problem::new(format!("there is no {PROJECT_FILE} in {}", dir.display())).hint(message!(
                 "name the directory of a project, or create one with {}",
-                runner!("plugin new NAME --lang LANGUAGE --role ROLE")
+                runner!(PluginNew, "NAME", "--lang", "LANGUAGE", "--role", "ROLE")
             )));
         }
         let bytes = FORMAT.read(&file)?;
@@ -199,11 +198,13 @@ pub(crate) fn valid_name(name: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     fn parse(text: &str) -> Result<Project, String> {
         Project::of_bytes(Path::new("p"), text.as_bytes())
-            .map_err(|d| d.hints.iter().fold(d.to_string(), |text, hint| format!("{text}\nhint: {hint}")))
+            .map_err(|d| d.hints.plain().iter().fold(d.to_string(), |text, hint| format!("{text}\nhint: {hint}")))
     }
 
     #[test]

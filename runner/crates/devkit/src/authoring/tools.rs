@@ -86,19 +86,21 @@ fn name(command: &Command) -> String {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
     fn a_failure_keeps_the_tools_words() {
         let failed = run(Command::new("sh").args(["-c", "echo out; echo err >&2; exit 3"])).unwrap_err();
-        assert_eq!(failed.message, "sh failed (exit status: 3):\n    err\n    out");
+        assert_eq!(failed.message.plain(), "sh failed (exit status: 3):\n    err\n    out");
         assert_eq!(run(Command::new("sh").args(["-c", "echo out"])).unwrap(), "out\n");
     }
 
     #[test]
     fn a_missing_tool_says_how_to_get_it() {
         let missing = need("no-such-tool-here", "it makes tea", &["apt-get install tea"]).unwrap_err();
-        assert_eq!(missing.message, "there is no `no-such-tool-here` on the PATH; it makes tea");
-        assert_eq!(missing.hints, ["apt-get install tea"]);
+        assert_eq!(missing.message.plain(), "there is no `no-such-tool-here` on the PATH; it makes tea");
+        assert_eq!(missing.hints.plain(), ["apt-get install tea"]);
     }
 }

@@ -204,7 +204,7 @@ fn expect(call: &Recorded) -> Option<Value> {
         Ok(Answered::Verdict(Verdict::Reject { reason })) => json!({ "verdict": { "reject": reason } }),
         Ok(Answered::Problems(problems)) => json!({ "problems": problems }),
         Ok(Answered::Findings(found)) => {
-            let finding = |f: &runner_core::pipeline::Finding| {
+            let finding = |f: &runner_core::pipeline::PluginFinding| {
                 let mut value = serde_json::to_value(f).unwrap_or_default();
                 if let Value::Object(fields) = &mut value {
                     fields.retain(|_, field| !field.is_null());

@@ -1,5 +1,6 @@
 //! Tests of scenarios with hand-written components, in the text format.
 
+use runner_core::message::testing::WithoutFlags;
 use tempfile::TempDir;
 
 use super::{of_bytes, play};
@@ -21,7 +22,7 @@ async fn random_values_are_the_same_in_each_play() {
     let text = "name: told\nevents: [{kind: run-finished}]\nexpect: {told: true}\n";
     let scenario = of_bytes("s.yaml".as_ref(), text.as_bytes()).unwrap().remove(0);
     let plugin = plugin(&files, "random", &teller(NUMBERS));
-    let draw = async || play(&scenario, "s.yaml", &plugin).await.differences.remove(0).got;
+    let draw = async || play(&scenario, "s.yaml", &plugin, &WithoutFlags).await.differences.remove(0).got;
     assert_eq!(draw().await, draw().await);
 }
 
@@ -31,6 +32,6 @@ async fn a_role_that_it_has_not_is_refused_by_name() {
     let plugin = plugin(&files, "only-tells", &plain("(call $ok)"));
     let text = "name: near\nsamples: {lag: [0]}\nexpect: {verdict: approve}\n";
     let scenario = of_bytes("s.yaml".as_ref(), text.as_bytes()).unwrap().remove(0);
-    let report = play(&scenario, "s.yaml", &plugin).await;
+    let report = play(&scenario, "s.yaml", &plugin, &WithoutFlags).await;
     assert!(report.to_string().contains("`only-tells` does not have the role promotion"), "{report}");
 }

@@ -1,6 +1,6 @@
 //! Compares a plugin's answer with what a scenario expects.
 
-use runner_core::pipeline::{Finding, PluginFault, Verdict};
+use runner_core::pipeline::{PluginFault, PluginFinding, Verdict};
 use runner_host::{Answered, SettingProblem};
 
 use super::expect::{Expect, ExpectedVerdict, FindingFields, ProblemFields};
@@ -97,7 +97,7 @@ fn fits(expected: &ExpectedVerdict, verdict: &Verdict) -> bool {
     }
 }
 
-fn finding_fits(expected: &FindingFields, found: &Finding, member: &dyn Fn(&str) -> Option<String>) -> bool {
+fn finding_fits(expected: &FindingFields, found: &PluginFinding, member: &dyn Fn(&str) -> Option<String>) -> bool {
     let text = |pattern: &Option<super::Pattern>, text: &str| pattern.as_ref().is_none_or(|p| p.fits(text));
     expected.severity.is_none_or(|severity| severity == found.severity)
         && text(&expected.code, &found.code)
@@ -151,7 +151,7 @@ fn finding(expected: &FindingFields) -> String {
     text
 }
 
-fn seen_finding(found: &Finding) -> String {
+fn seen_finding(found: &PluginFinding) -> String {
     let mut text = format!("{} {}: {}", kebab(&found.severity), found.code, found.message);
     if let Some(remedy) = &found.remedy {
         text += &format!(" (remedy: {remedy})");
@@ -182,9 +182,9 @@ mod tests {
     use crate::scenario::{ExpectedFinding, Pattern};
     use runner_core::pipeline::{FaultKind, Severity};
 
-    fn found(code: &str) -> Finding {
+    fn found(code: &str) -> PluginFinding {
         let message = format!("{code} is the case");
-        Finding { severity: Severity::Error, code: code.into(), message, remedy: None, member: Some("ff".into()) }
+        PluginFinding { severity: Severity::Error, code: code.into(), message, remedy: None, member: Some("ff".into()) }
     }
 
     fn expected(fields: FindingFields) -> ExpectedFinding {

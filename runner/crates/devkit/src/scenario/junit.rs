@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::report::Report;
 use runner_core::Problem;
+use runner_core::message::Renderer;
 
 const DECLARATION: &str = r#"<?xml version="1.0" encoding="UTF-8"?>"#;
 
@@ -20,11 +21,12 @@ pub fn format_junit(name: &str, reports: &[Report]) -> String {
 }
 
 /// Returns a document with one test case that has an error: no scenario could be run.
-pub fn format_junit_error(name: &str, problem: &Problem) -> String {
+pub fn format_junit_error(name: &str, problem: &Problem, renderer: &dyn Renderer) -> String {
     let name = escape_attribute(name);
     let totals = format!(r#"name="{name}" tests="1" failures="0" errors="1""#);
-    let message = escape_attribute(&problem.message);
-    let text = problem.hints.iter().fold(problem.message.clone(), |text, hint| format!("{text}\nhint: {hint}"));
+    let headline = renderer.render(&problem.message);
+    let message = escape_attribute(&headline);
+    let text = renderer.render_all(&problem.hints).iter().fold(headline, |text, hint| format!("{text}\nhint: {hint}"));
     let lines = [
         DECLARATION.to_owned(),
         format!("<testsuites {totals}>"),

@@ -11,7 +11,7 @@ use super::run::Heard;
 use super::situation::{Mistake, Situation};
 use runner_core::change::{ChangeContext, Triggers};
 use runner_core::decision::{Round, Ruling, conclude_checks, conclude_round};
-use runner_core::event::EventKind;
+use runner_core::message::Renderer;
 use runner_core::metrics::MetricQueries;
 use runner_core::pipeline::{Answer, FailurePolicy, Mode, Outcome, Severity};
 use runner_core::terms::VerdictKind;
@@ -29,6 +29,7 @@ pub struct PolicyPlugin {
 struct Trial<'a> {
     scenario: &'a Scenario,
     plugins: &'a [PolicyPlugin],
+    renderer: &'a dyn Renderer,
     calls: Arc<HostCalls>,
     rulings: Vec<Ruling>,
     log: Vec<String>,
@@ -46,12 +47,12 @@ struct Remark<'a> {
 }
 
 /// Runs a scenario of this file against these plugins, which are in the order of reports.
-pub async fn play_policy(scenario: &Scenario, file: &str, plugins: &[PolicyPlugin]) -> Report {
+pub async fn play_policy(scenario: &Scenario, file: &str, plugins: &[PolicyPlugin], renderer: &dyn Renderer) -> Report {
     let started = Instant::now();
     let calls = Arc::new(HostCalls::new(&scenario.host_calls, scenario.host_calls_in_order));
-    let mut trial = Trial { scenario, plugins, calls, rulings: Vec::new(), log: Vec::new() };
+    let mut trial = Trial { scenario, plugins, renderer, calls, rulings: Vec::new(), log: Vec::new() };
     let mut differences = match trial.decide().await {
-        Ok(decision) => compare(&scenario.expect, decision, &trial.rulings).into_iter().collect(),
+        Ok(decision) => compare(&scenario.expect, decision, &trial.rulings, renderer).into_iter().collect(),
         Err(what) => vec![Difference::said(what)],
     };
     differences.extend(trial.calls.differences().into_iter().map(Difference::said));
@@ -159,7 +160,7 @@ impl Trial<'_> {
                 )
                 .await;
             self.log.extend(heard.lines().into_iter().map(|line| format!("{name}: {line}")));
-            let call = call.map_err(|problem| problem.message)?;
+            let call = call.map_err(|problem| self.renderer.render(&problem.message))?;
 
             let result = call.result.map(&read).transpose().ok_or_else(|| format!("{name} answered another question"))?;
             let answer = Answer {
@@ -191,7 +192,7 @@ impl Remark<'_> {
 
 /// Returns how the decision differs from the expected one. A named plugin, code and message must fit one remark that
 /// leads to this decision: a waived error does not explain a refusal.
-fn compare(expect: &Expect, decision: Decision, rulings: &[Ruling]) -> Option<Difference> {
+fn compare(expect: &Expect, decision: Decision, rulings: &[Ruling], renderer: &dyn Renderer) -> Option<Difference> {
     let remarks: Vec<Remark<'_>> = rulings.iter().flat_map(list_remarks).collect();
     let named = [("plugin", &expect.plugin), ("code", &expect.code), ("message", &expect.message)];
     let named: Vec<String> = named.iter().filter_map(|(key, text)| Some(format!("{key}: {}", text.as_ref()?))).collect();
@@ -203,7 +204,7 @@ fn compare(expect: &Expect, decision: Decision, rulings: &[Ruling]) -> Option<Di
     };
     let describe = |decision: Decision| format!("decision: {decision}");
     let unasked = rulings.is_empty().then(|| "no plugin is asked about this change".to_owned());
-    let waivers = rulings.iter().flat_map(Ruling::list_events).filter_map(describe_idle_waiver);
+    let waivers = rulings.iter().flat_map(|ruling| &ruling.idle_waivers).map(|finding| renderer.render(&finding.message));
     Some(Difference {
         what: what.to_owned(),
         expected: expect.decision.map(describe).into_iter().chain(named).collect(),
@@ -214,16 +215,6 @@ fn compare(expect: &Expect, decision: Decision, rulings: &[Ruling]) -> Option<Di
             .chain(waivers)
             .collect(),
     })
-}
-
-/// Returns what a run would say about a waiver that does not apply, if the event is about one.
-fn describe_idle_waiver(event: EventKind) -> Option<String> {
-    match event {
-        EventKind::Finding { source, code, message, .. } if source == "runner" && code.starts_with("waiver-") => {
-            Some(message)
-        }
-        _ => None,
-    }
 }
 
 fn list_remarks<'a>(ruling: &'a Ruling) -> Vec<Remark<'a>> {

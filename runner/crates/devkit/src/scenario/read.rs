@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use runner_core::runner;
+use runner_core::{message, runner};
 
 use super::file::Scenario;
 use runner_config::document::{Diagnostic, Format};
@@ -50,7 +50,7 @@ fn decode(path: &Path, bytes: &[u8], subject: Option<Subject>) -> Result<Vec<Sce
         // Each of YAML's documents is a scenario.
         if diagnostic.what.ends_with("documents, the limit for a scenario file") {
             diagnostic.what = diagnostic.what.replace("documents", "scenarios");
-            diagnostic.hints.push("move some of the scenarios to another file".to_owned());
+            diagnostic.hints.push("move some of the scenarios to another file".into());
         }
         diagnostic
     })?;
@@ -67,14 +67,14 @@ fn decode(path: &Path, bytes: &[u8], subject: Option<Subject>) -> Result<Vec<Sce
         }
         match (subject, scenario.expect.decision) {
             (Some(Subject::Policy), None) => {
-                return Err(at(&["expect"], "a policy's scenario must expect a `decision`".to_owned()).hint(format!(
+                return Err(at(&["expect"], "a policy's scenario must expect a `decision`".to_owned()).hint(message!(
                     "write `decision: allowed`, `refused` or `waiting`; {} checks one plugin's answer",
-                    runner!("plugin test")
+                    runner!(PluginTest)
                 )));
             }
             (Some(Subject::Plugin), Some(_)) => {
                 return Err(at(&["expect", "decision"], "only a whole policy makes a decision".to_owned())
-                    .hint(format!("run this scenario with {}", runner!("policy test"))));
+                    .hint(message!("run this scenario with {}", runner!(PolicyTest))));
             }
             _ => {}
         }
@@ -86,6 +86,8 @@ fn decode(path: &Path, bytes: &[u8], subject: Option<Subject>) -> Result<Vec<Sce
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::super::expect::{ExpectedVerdict, ExpectedWait};
     use super::super::pattern::Pattern;
     use super::*;
@@ -100,7 +102,7 @@ mod tests {
 
     fn wrong(text: &str) -> String {
         let diagnostic = parse(text).unwrap_err();
-        diagnostic.hints.iter().fold(diagnostic.to_string(), |text, hint| format!("{text}\nhint: {hint}"))
+        diagnostic.hints.plain().iter().fold(diagnostic.to_string(), |text, hint| format!("{text}\nhint: {hint}"))
     }
 
     #[test]

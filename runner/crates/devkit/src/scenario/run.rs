@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use parking_lot::Mutex;
+use runner_core::message::{Message, Renderer};
 use serde_json::Value;
 
 use super::compare;
@@ -19,12 +20,13 @@ use runner_host::{Answered, CallContext, CallRecord, Limits, Question, Role, Sta
 
 /// Runs a scenario of this file against a component: in a fresh instance, without a cluster or a network, at the
 /// scenario's own time, and with the same random bytes each time.
-pub async fn play(scenario: &Scenario, file: &str, plugin: &StandalonePlugin) -> Report {
+pub async fn play(scenario: &Scenario, file: &str, plugin: &StandalonePlugin, renderer: &dyn Renderer) -> Report {
     let started = Instant::now();
     let heard = Arc::new(Heard::default());
     let mut play = Play {
         scenario,
         plugin,
+        renderer,
         heard: heard.clone(),
         change: None,
         change_context: Arc::default(),
@@ -44,6 +46,7 @@ pub async fn play(scenario: &Scenario, file: &str, plugin: &StandalonePlugin) ->
 struct Play<'a> {
     scenario: &'a Scenario,
     plugin: &'a StandalonePlugin,
+    renderer: &'a dyn Renderer,
     heard: Arc<Heard>,
     /// The change that the scenario's question is about.
     change: Option<Arc<Change>>,
@@ -113,8 +116,8 @@ impl Play<'_> {
 
     fn refused(&self, refused: &Problem) -> Result<(), String> {
         match &self.scenario.expect.refused {
-            Some(pattern) if pattern.fits(&refused.message) => Ok(()),
-            _ => Err(format!("{}; {}", refused.message, refused.hints.join("; ")).trim_end_matches("; ").to_owned()),
+            Some(pattern) if pattern.fits(&self.renderer.render(&refused.message)) => Ok(()),
+            _ => Err(self.renderer.render(&Message::join([&refused.message].into_iter().chain(&refused.hints), "; "))),
         }
     }
 
@@ -180,8 +183,8 @@ impl Heard {
     }
 }
 
-impl EventSink for Heard {
-    fn emit(&self, event: Event) {
+impl EventSink<Message> for Heard {
+    fn emit(&self, event: Event<Message>) {
         if let EventKind::PluginLog { level, message, .. } = event.kind {
             self.0.lock().push(format!("{level}: {message}"));
         }

@@ -7,7 +7,7 @@ use crate::call::Guest;
 use crate::handles::{ClusterHandle, NewcomerHandle};
 use crate::limits::Hit;
 use runner_core::cluster::View;
-use runner_core::pipeline::{Finding, Newcomer, Severity};
+use runner_core::pipeline::{Newcomer, PluginFinding, Severity};
 
 /// Asks the plugin for its findings.
 pub(crate) async fn check(
@@ -15,7 +15,7 @@ pub(crate) async fn check(
     indices: wit::GuestIndices,
     view: Arc<View>,
     newcomer: Arc<Newcomer>,
-) -> wasmtime::Result<Result<Vec<Finding>, String>> {
+) -> wasmtime::Result<Result<Vec<PluginFinding>, String>> {
     let Guest { store, instance, limits } = guest;
     let role = indices.load(&mut *store, instance)?;
     let cluster = store.data_mut().table.push(ClusterHandle(view))?;
@@ -39,8 +39,8 @@ fn size(f: &wit::Finding) -> usize {
     f.code.len() + f.message.len() + optional(&f.remedy) + optional(&f.member)
 }
 
-fn finding(f: wit::Finding) -> Finding {
-    Finding {
+fn finding(f: wit::Finding) -> PluginFinding {
+    PluginFinding {
         severity: match f.severity {
             wit::Severity::Info => Severity::Info,
             wit::Severity::Warning => Severity::Warning,

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::*;
 use runner_config::capabilities::NoCapabilities;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::FailurePolicy;
 
 const LOOP: &str = "(loop $again (br $again)) (unreachable)";
@@ -149,7 +150,7 @@ async fn a_memory_of_64_bits_is_refused_when_it_is_loaded() {
     let module = "(memory $large i64 1)";
     let config = files.component("large", &notifier("", "", module, "(call $ok)"));
     let error = Plugins::load(vec![config], Loading::new(None, Arc::new(NoCapabilities), seen)).ready().await.unwrap_err();
-    assert!(error.message.contains("memory64"), "{}", error.message);
+    assert!(error.message.plain().contains("memory64"), "{}", error.message.plain());
 }
 
 #[tokio::test]

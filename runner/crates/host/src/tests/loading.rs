@@ -4,6 +4,7 @@ use super::*;
 use crate::{Role, inspect};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::change::{Change, ChangeKind};
+use runner_core::message::testing::Plain as _;
 
 /// Imports a function that this runner has, and one of a later patch version that it lacks.
 const CLOCK_0_1_1: &str = r#"(import "runner:plugin/clock@0.1.1" (instance $clock
@@ -57,10 +58,10 @@ async fn each_refusal_is_one_sentence_with_a_way_out() {
     ];
     for (bytes, expected) in cases {
         let error = refusal(&bytes).await;
-        assert!(error.message.starts_with(expected), "{}\nexpected: {expected}", error.message);
-        assert!(!error.message.contains('\n'), "{}", error.message);
-        let by_the_guest = error.message.contains("cannot be started");
-        assert!(by_the_guest || !error.hints.is_empty(), "no hint: {}", error.message);
+        assert!(error.message.plain().starts_with(expected), "{}\nexpected: {expected}", error.message.plain());
+        assert!(!error.message.plain().contains('\n'), "{}", error.message.plain());
+        let by_the_guest = error.message.plain().contains("cannot be started");
+        assert!(by_the_guest || !error.hints.is_empty(), "no hint: {}", error.message.plain());
     }
 }
 
@@ -68,7 +69,7 @@ async fn each_refusal_is_one_sentence_with_a_way_out() {
 async fn a_precompiled_file_is_never_loaded() {
     let compiled = wasmtime::Engine::default().precompile_component(&wat::parse_str(good()).unwrap()).unwrap();
     let message = refusal(&compiled).await.message;
-    assert_eq!(message, "plugin `p` is precompiled code (.cwasm), which could do anything on this machine");
+    assert_eq!(message, "plugin `p` is precompiled code (.cwasm), which could do anything on this machine".into());
 }
 
 #[tokio::test]
@@ -81,14 +82,17 @@ async fn all_bad_plugins_are_named_at_once() {
         .await
         .unwrap_err()
         .message;
-    assert!(message.contains("plugin `a` has none") && message.contains("plugin `c` has none"), "{message}");
+    assert!(
+        message.plain().contains("plugin `a` has none") && message.plain().contains("plugin `c` has none"),
+        "{message:?}"
+    );
     let twice = vec![files.component("b", &good()), files.component("b", &good())];
     let message = Plugins::load(twice, Loading::new(None, Arc::new(NoCapabilities), Arc::new(Seen::default())))
         .ready()
         .await
         .unwrap_err()
         .message;
-    assert_eq!(message, "plugin `b` shares its name with another plugin");
+    assert_eq!(message, "plugin `b` shares its name with another plugin".into());
 }
 
 #[tokio::test]
@@ -111,7 +115,7 @@ async fn settings_must_be_an_object() {
         .await
         .unwrap_err()
         .message;
-    assert_eq!(message, "plugin `p` has settings that are not a JSON object");
+    assert_eq!(message, "plugin `p` has settings that are not a JSON object".into());
 }
 
 #[tokio::test]
@@ -152,14 +156,17 @@ async fn inspect_describes_what_it_can_and_refuses_the_rest() {
     // This must also work from inside a runtime.
     let good = inspect(files.component("good", &good()).path, None).unwrap();
     assert_eq!((good.roles.as_slice(), good.refusals.as_slice()), (&[Role::Notifier][..], &[][..]));
-    assert!(good.to_string().ends_with("This runner can use it.\n"), "{good}");
+    assert!(good.render_text(&WithoutFlags).ends_with("This runner can use it.\n"), "{good:?}");
 
     let none = inspect(files.component("none", "(component)").path, None).unwrap();
     assert_eq!(none.refusals.len(), 1);
-    assert!(none.to_string().contains("This runner refuses it: the plugin has none of the roles"), "{none}");
+    assert!(
+        none.render_text(&WithoutFlags).contains("This runner refuses it: the plugin has none of the roles"),
+        "{none:?}"
+    );
 
     let error = inspect(files.write("core.wasm", &wat::parse_str("(module)").unwrap()), None).unwrap_err();
-    assert_eq!(error.message, "plugin `core` is a core module, not a component");
+    assert_eq!(error.message.plain(), "plugin `core` is a core module, not a component");
 }
 
 #[tokio::test]

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
+use runner_core::message::Message;
+use runner_core::message::testing::WithoutFlags;
 use tempfile::TempDir;
 
 use super::{Limits, Loading, PluginConfig, PluginSource, Plugins};
@@ -29,8 +31,9 @@ struct Seen(Mutex<Vec<EventKind>>);
 /// Component files for one test.
 struct Files(TempDir);
 
-impl EventSink for Seen {
-    fn emit(&self, event: Event) {
+impl EventSink<Message> for Seen {
+    fn emit(&self, event: Event<Message>) {
+        let event = event.render(&WithoutFlags);
         self.0.lock().unwrap().push(event.kind);
     }
 }

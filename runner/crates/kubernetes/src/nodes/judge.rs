@@ -1,12 +1,14 @@
 //! Judges whether the control-plane nodes are in a state in which a node should join. Pure functions of what was read.
 
 use k8s_openapi::api::core::v1::Node;
+use runner_core::code::Code;
 
 use super::facts::{self, Minor};
-use runner_core::cluster::remedy::{Only, Remedy};
+use runner_core::cluster::remedy::Remedy;
 use runner_core::cluster::{Member, MemberView, View};
+use runner_core::message::{Message, Only};
 use runner_core::pipeline::{Finding, Severity};
-use runner_core::runner;
+use runner_core::{message, runner};
 
 /// How many minors a kubelet may be older than its API server (Kubernetes' version skew policy).
 const OLDEST_KUBELET: u32 = 3;
@@ -27,7 +29,7 @@ pub(super) fn judge(seen: &Seen<'_>, view: &View) -> Vec<Finding> {
     if seen.nodes.is_empty() {
         let text = "Kubernetes has no control-plane node; the kubeconfig may lead to another cluster".to_owned();
         let remedy = "check the kubeconfig, or label the nodes with node-role.kubernetes.io/control-plane";
-        findings.push(Finding::warning("no-control-plane-node", text).with_remedy(remedy));
+        findings.push(Finding::warning(Code::NoControlPlaneNode, text).with_remedy(remedy));
         return findings;
     }
     for node in seen.nodes {
@@ -47,12 +49,12 @@ pub(super) fn judge(seen: &Seen<'_>, view: &View) -> Vec<Finding> {
 fn own(node: &Node, findings: &mut Vec<Finding>) {
     if let Some(how) = facts::cordoned(node) {
         let text = format!("this node ({}) is cordoned{how}", facts::name(node));
-        findings.push(Finding::info("own-node-cordoned", text).with_remedy("kubectl uncordon it when it should run Pods"));
+        findings.push(Finding::info(Code::OwnNodeCordoned, text).with_remedy("kubectl uncordon it when it should run Pods"));
     }
     if facts::pressures(node).contains(&"DiskPressure") {
         let text =
             format!("this node ({}) has DiskPressure: the new member's database needs space on its disk", facts::name(node));
-        findings.push(Finding::warning("own-node-pressure", text).with_remedy("free space on its disk before the join"));
+        findings.push(Finding::warning(Code::OwnNodePressure, text).with_remedy("free space on its disk before the join"));
     }
 }
 
@@ -65,36 +67,36 @@ fn other(node: &Node, member: Option<&MemberView>, view: &View, findings: &mut V
     if let Some(why) = facts::not_ready(node) {
         let (severity, whose, remedy) = not_ready(node, member, view);
         let what = format!("the control-plane node {name} is not Ready, {whose}; {why}");
-        findings.push(of(Finding::new(severity, "node-not-ready", what).with_remedy(&remedy)));
+        findings.push(of(Finding::new(severity, Code::NodeNotReady, what).with_remedy(&remedy)));
     } else if member.is_none() && view.voters().any(|m| !m.member.name.is_empty()) {
         let text = format!("the control-plane node {name} has no etcd voter");
-        findings.push(Finding::info("node-without-voter", text).with_remedy(format!(
+        findings.push(Finding::info(Code::NodeWithoutVoter, text).with_remedy(message!(
             "if it should have one: {} on that node, after this join has finished",
-            runner!("join").elsewhere()
+            runner!(Join).on_new_node()
         )));
     }
     if let Some(how) = facts::cordoned(node) {
         let text = format!("the control-plane node {name} is cordoned{how}: it may be under maintenance");
         let remedy =
             "ask whoever cordoned it before you change the control plane, or kubectl uncordon it if the maintenance is over";
-        findings.push(of(Finding::warning("node-cordoned", text).with_remedy(remedy)));
+        findings.push(of(Finding::warning(Code::NodeCordoned, text).with_remedy(remedy)));
     }
     let pressures = facts::pressures(node);
     if !pressures.is_empty() {
         let text = format!("the control-plane node {name} has {}", pressures.join(", "));
         let remedy = "check it with kubectl describe node: under pressure, etcd slows down before it stops";
-        findings.push(of(Finding::warning("node-pressure", text).with_remedy(remedy)));
+        findings.push(of(Finding::warning(Code::NodePressure, text).with_remedy(remedy)));
     }
 }
 
 /// Returns how severe it is that a node is not Ready, what to say about its voter, and what to do.
 ///
 /// The kubelet reports on its node, and etcd on itself. So a node counts as gone only if both are silent.
-fn not_ready(node: &Node, member: Option<&MemberView>, view: &View) -> (Severity, &'static str, String) {
+fn not_ready(node: &Node, member: Option<&MemberView>, view: &View) -> (Severity, &'static str, Message) {
     let name = facts::name(node);
     let Some(member) = member else {
         let remedy = format!("if its machine is permanently lost: kubectl delete node {name}");
-        return (Severity::Warning, "and no etcd voter runs on it", remedy);
+        return (Severity::Warning, "and no etcd voter runs on it", remedy.into());
     };
     if member.healthy() {
         let whose = "but its etcd voter answers";
@@ -103,9 +105,9 @@ fn not_ready(node: &Node, member: Option<&MemberView>, view: &View) -> (Severity
             true => (
                 Severity::Info,
                 whose,
-                "nothing to do for etcd: the node becomes Ready once the cluster has a network plugin".to_owned(),
+                "nothing to do for etcd: the node becomes Ready once the cluster has a network plugin".into(),
             ),
-            false => (Severity::Warning, whose, "check its kubelet; its etcd member is healthy: keep it".to_owned()),
+            false => (Severity::Warning, whose, "check its kubelet; its etcd member is healthy: keep it".into()),
         };
     }
     let back = "bring the node back".to_owned();
@@ -114,9 +116,9 @@ fn not_ready(node: &Node, member: Option<&MemberView>, view: &View) -> (Severity
     let remedy = match without >= view.quorum() {
         true => {
             let remove = Remedy::remove(member.member.id, Only::GoneForGood);
-            format!("{back}; or, {remove}, and then kubectl delete node {name}")
+            message!("{back}; or, {}, and then kubectl delete node {name}", remove)
         }
-        false => back,
+        false => back.into(),
     };
     (Severity::Error, "and the etcd voter on it does not answer", remedy)
 }
@@ -139,7 +141,7 @@ pub(super) fn another_cluster(endpoints: &[String], view: &View) -> Option<Findi
         endpoints.join(", ")
     );
     Some(
-        Finding::warning("kubeconfig-of-another-cluster", text)
+        Finding::warning(Code::KubeconfigOfAnotherCluster, text)
             .with_remedy("give this cluster's --kubeconfig, or --kubernetes off"),
     )
 }
@@ -154,10 +156,10 @@ fn voters(seen: &Seen<'_>, view: &View, findings: &mut Vec<Finding>) {
         let voter = &view.member;
         let text = format!("the etcd voter {} does not run on any control-plane node in Kubernetes", voter.label());
         let remedy = match view.healthy() {
-            true => "it answers, so keep it: find out where it runs, and why its node is not registered".to_owned(),
-            false => Remedy::remove(voter.id, Only::GoneForGood).to_string(),
+            true => Message::from("it answers, so keep it: find out where it runs, and why its node is not registered"),
+            false => Message::from(Remedy::remove(voter.id, Only::GoneForGood)),
         };
-        let mut found = Finding::warning("voter-without-node", text).with_remedy(&remedy);
+        let mut found = Finding::warning(Code::VoterWithoutNode, text).with_remedy(&remedy);
         found.member = Some(voter.id.to_string());
         findings.push(found);
     }
@@ -173,12 +175,12 @@ fn skew(seen: &Seen<'_>, findings: &mut Vec<Finding>) {
                 let severity = if name == seen.own { Severity::Error } else { Severity::Warning };
                 let what = format!("the kubelet of {name} ({kubelet}) is newer than the API server ({text})");
                 let remedy = "no kubelet may be newer than any API server: upgrade the control plane first";
-                findings.push(Finding::new(severity, "kubelet-too-new", what).with_remedy(remedy));
+                findings.push(Finding::new(severity, Code::KubeletTooNew, what).with_remedy(remedy));
             } else if minor.0 == api.0 && api.1 - minor.1 > OLDEST_KUBELET {
                 let what = format!(
                     "the kubelet of {name} ({kubelet}) is more than {OLDEST_KUBELET} minor versions older than the API server ({text})"
                 );
-                findings.push(Finding::warning("kubelet-too-old", what).with_remedy("upgrade it"));
+                findings.push(Finding::warning(Code::KubeletTooOld, what).with_remedy("upgrade it"));
             }
         }
     }
@@ -191,7 +193,7 @@ fn skew(seen: &Seen<'_>, findings: &mut Vec<Finding>) {
             oldest.0, oldest.1, newest.0, newest.1
         );
         let remedy = "finish the upgrade in progress before you add a control-plane node";
-        findings.push(Finding::warning("control-plane-skew", text).with_remedy(remedy));
+        findings.push(Finding::warning(Code::ControlPlaneSkew, text).with_remedy(remedy));
     }
 }
 
@@ -208,6 +210,7 @@ fn runs_on(member: &Member, node: &Node) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     use serde_json::{Value, json};
 
     use super::*;
@@ -281,7 +284,7 @@ mod tests {
         let seen = Seen { nodes, api: Some(api), own: "new" };
         let lines = judge(&seen, &view(voters)).into_iter().map(|f| {
             let member = f.member.map(|m| format!(" [{m}]")).unwrap_or_default();
-            format!("{:?} {}{member}: {}\n", f.severity, f.code, f.message)
+            format!("{:?} {}{member}: {}\n", f.severity, f.code, f.message.plain())
         });
         lines.collect()
     }
@@ -301,7 +304,9 @@ mod tests {
         let endpoints = |url: &str| another_cluster(&[url.to_owned()], &view).map(|finding| finding.message);
         assert_eq!(another_cluster(&[], &view), None, "etcd has no pods: it has machines of its own");
         assert_eq!(endpoints("https://10.1.0.1:2379"), None);
-        assert!(endpoints("https://10.0.0.1:2379").is_some_and(|text| text.contains("are at https://10.0.0.1:2379")));
+        assert!(
+            endpoints("https://10.0.0.1:2379").is_some_and(|text| text.plain().contains("are at https://10.0.0.1:2379"))
+        );
     }
 
     #[test]
@@ -360,8 +365,8 @@ mod tests {
         });
         let seen = Seen { nodes: &[not_ready], api: None, own: "new" };
         let all = judge(&seen, &view(voters));
-        let [found] = all.iter().filter(|f| f.code == "node-not-ready").collect::<Vec<_>>()[..] else { panic!("{all:?}") };
-        format!("{:?}: {}; {}", found.severity, found.message, found.remedy.as_deref().unwrap_or_default())
+        let [found] = all.iter().filter(|f| f.code == Code::NodeNotReady).collect::<Vec<_>>()[..] else { panic!("{all:?}") };
+        format!("{:?}: {}; {}", found.severity, found.message.plain(), found.remedy.plain().as_deref().unwrap_or_default())
     }
 
     #[test]
@@ -409,8 +414,8 @@ mod tests {
         for (other, removed) in [("left", false), ("!left", true)] {
             let found =
                 judge(&seen, &view(&[("cp-1", ""), ("cp-2", "https://10.0.0.1:1"), (other, "https://10.8.8.8:2379")]));
-            let found = found.iter().find(|f| f.code == "voter-without-node").expect("it is on no node");
-            assert_eq!(found.remedy.as_deref().unwrap_or_default().contains("remove"), removed, "{found:?}");
+            let found = found.iter().find(|f| f.code == Code::VoterWithoutNode).expect("it is on no node");
+            assert_eq!(found.remedy.plain().as_deref().unwrap_or_default().contains("remove"), removed, "{found:?}");
         }
     }
 

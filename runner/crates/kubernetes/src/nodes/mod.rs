@@ -4,6 +4,9 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use k8s_openapi::api::core::v1::{Node, Taint};
+use runner_core::code::Code;
+use runner_core::message;
+use runner_core::message::Message;
 
 use super::names::CONTROL_PLANE;
 use super::{Api, ApiError, WarningLog, discover};
@@ -52,8 +55,8 @@ impl Nodes {
         self.warnings.told(error);
         Finding {
             severity,
-            code: error.code().to_owned(),
-            message: format!("{meaning}: {error}"),
+            code: error.code(),
+            message: message!("{meaning}: {error}"),
             remedy: Some(error.hint()),
             member: None,
         }
@@ -90,12 +93,12 @@ impl Platform for Nodes {
         match mark::mark(&self.api, name, taints).await {
             Ok(Marked::Before) => Vec::new(),
             Ok(Marked::Now) => vec![Finding::info(
-                "node-marked",
+                Code::NodeMarked,
                 format!("the node {name} now has the labels and taints of a control-plane node"),
             )],
             Ok(Marked::NotRegistered) => vec![
                 Finding::warning(
-                    "node-not-registered",
+                    Code::NodeNotRegistered,
                     format!(
                         "the node {name} is not registered in Kubernetes yet, so it is not marked as a control-plane node"
                     ),
@@ -110,7 +113,7 @@ impl Platform for Nodes {
         }
     }
 
-    async fn objection(&self) -> Option<String> {
+    async fn objection(&self) -> Option<Message> {
         None
     }
 

@@ -2,8 +2,9 @@
 
 use k8s_openapi::api::core::v1::Node;
 use runner_core::cluster::View;
+use runner_core::code::Code;
 use runner_core::pipeline::Finding;
-use runner_core::runner;
+use runner_core::{message, runner};
 
 use super::facts::name;
 use crate::static_pods::{API_SERVER, StaticPod};
@@ -31,11 +32,11 @@ pub async fn find_unfinished_nodes(api: &Api, view: &View) -> Result<Vec<Finding
                 voter.label(),
                 etcd.node
             );
-            let remedy = format!(
+            let remedy = message!(
                 "unless its join is still running, repeat {} on that node, without --standby",
-                runner!("kubeadm-join").mentioned()
+                runner!(KubeadmJoin).mentioned()
             );
-            findings.push(Finding::warning("node-join-unfinished", message).with_remedy(remedy));
+            findings.push(Finding::warning(Code::NodeJoinUnfinished, message).with_remedy(remedy));
         }
     }
     Ok(findings)

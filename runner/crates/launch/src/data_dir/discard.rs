@@ -140,6 +140,7 @@ pub(super) fn beside(path: &Path) -> Option<PathBuf> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     use std::os::unix::fs::{PermissionsExt, symlink};
 
     use super::super::tests::made;
@@ -164,7 +165,13 @@ mod tests {
         // A link in the data's place is not followed.
         let (above, dir) = made(&[]);
         symlink(above.path(), dir.join("member")).unwrap();
-        assert!(set_aside(&Directories::of(&dir), true).unwrap_err().message.ends_with("is a symbolic link: not removed"));
+        assert!(
+            set_aside(&Directories::of(&dir), true)
+                .unwrap_err()
+                .message
+                .plain()
+                .ends_with("is a symbolic link: not removed")
+        );
     }
 
     #[test]
@@ -172,7 +179,7 @@ mod tests {
         let (_above, dir) = made(&["member/snap/db", "member/wal/x.wal", "precious"]);
         assert_eq!(size(&dir), 1, "the log's preallocated files are not counted");
         let message = discard(&Directories::of(&dir), true).unwrap_err().message;
-        assert!(message.ends_with("also holds `precious`, which is not etcd's: not removed"), "{message}");
+        assert!(message.plain().ends_with("also holds `precious`, which is not etcd's: not removed"), "{message:?}");
         assert!(dir.join("precious").exists() && !dir.join("member").exists());
         assert_eq!(discard(&Directories::of(&dir), false), Ok(()));
     }
@@ -184,7 +191,9 @@ mod tests {
         symlink(&elsewhere, dir.join("member/wal")).unwrap();
         assert_eq!(discard(&Directories::of(&dir), false), Ok(()));
         symlink(elsewhere.join("member"), dir.join("member")).unwrap();
-        assert!(discard(&Directories::of(&dir), true).unwrap_err().message.ends_with("is a symbolic link: not removed"));
+        assert!(
+            discard(&Directories::of(&dir), true).unwrap_err().message.plain().ends_with("is a symbolic link: not removed")
+        );
         assert!(elsewhere.join("member/snap/db").exists());
     }
 }

@@ -108,6 +108,7 @@ pub(crate) fn writable(path: &Path) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     use std::os::unix::fs::{PermissionsExt, symlink};
 
     use super::super::tests::made;
@@ -118,9 +119,9 @@ mod tests {
     #[test]
     fn dangerous_directories_are_refused() {
         let message = |path: &Path| guard(path).unwrap_err().message;
-        assert_eq!(message(Path::new("/")), "/ cannot be a data directory");
-        assert_eq!(message(Path::new("/var/lib")), "/var/lib cannot be a data directory");
-        assert_eq!(message(Path::new("/a/..")), "/a/.. cannot be a data directory");
+        assert_eq!(message(Path::new("/")), "/ cannot be a data directory".into());
+        assert_eq!(message(Path::new("/var/lib")), "/var/lib cannot be a data directory".into());
+        assert_eq!(message(Path::new("/a/..")), "/a/.. cannot be a data directory".into());
         if let Some(home) = std::env::var_os("HOME") {
             assert!(guard(&normal(Path::new(&home))).is_err());
         }
@@ -128,9 +129,9 @@ mod tests {
         assert_eq!(guard(&dir), Ok(()));
         let link = normal(&above.path().join("link"));
         symlink(&dir, &link).unwrap();
-        assert!(message(&link).ends_with("is a symbolic link"));
+        assert!(message(&link).plain().ends_with("is a symbolic link"));
         assert!(matches!(inspect(&Directories::of(&link)).unwrap(), DataDir::Foreign { what } if what == "a symbolic link"));
-        assert!(message(&dir.join("a")).ends_with("is not a directory"));
+        assert!(message(&dir.join("a")).plain().ends_with("is not a directory"));
     }
 
     #[test]
@@ -165,7 +166,7 @@ mod tests {
             std::os::unix::fs::chown(&dir, Some(12345), None).unwrap();
             assert_eq!(guard(&dir), Ok(()));
         } else {
-            assert!(guard(Path::new("/proc/sys")).unwrap_err().message.contains("belongs to user 0"));
+            assert!(guard(Path::new("/proc/sys")).unwrap_err().message.plain().contains("belongs to user 0"));
         }
     }
 }

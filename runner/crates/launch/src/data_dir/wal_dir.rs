@@ -203,6 +203,7 @@ fn is_etcds(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use runner_core::cluster::MemberId;
+    use runner_core::message::testing::Plain as _;
     use runner_core::pipeline::{DataDir, Discard, Guarded};
 
     use super::super::tests::made;
@@ -234,7 +235,7 @@ mod tests {
 
     fn message(dirs: &Directories) -> String {
         let above = dirs.data.parent().unwrap().display().to_string();
-        check(dirs).unwrap_err().message.replace(&above, "DIR")
+        check(dirs).unwrap_err().message.plain().replace(&above, "DIR")
     }
 
     #[test]

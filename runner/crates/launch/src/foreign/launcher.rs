@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
-use runner_core::Problem;
 use runner_core::cluster::{Member, MemberId};
+use runner_core::message::Message;
 use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::{Problem, message};
 use serde::{Deserialize, Serialize};
 
 use super::units::UnitReading;
@@ -182,8 +183,8 @@ impl Launcher for ForeignUnit {
         Running::No { log }
     }
 
-    async fn where_to_look(&self) -> Vec<String> {
-        vec![format!("see `systemctl status {0}` and `journalctl -u {0}`", self.quote_name())]
+    async fn where_to_look(&self) -> Vec<Message> {
+        vec![message!("see `systemctl status {0}` and `journalctl -u {0}`", self.quote_name())]
     }
 
     async fn stop(&self, _whose: &Identity) -> Result<Guarded, Problem> {

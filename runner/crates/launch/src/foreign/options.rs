@@ -161,6 +161,8 @@ fn describe_tls(find: &dyn Fn(&str) -> Option<PathBuf>) -> Option<MemberTls> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     fn read(line: &str) -> Result<Described, Problem> {
@@ -193,7 +195,7 @@ mod tests {
         let tls = found.member.tls.unwrap();
         assert_eq!([tls.ca, tls.server_cert, tls.peer_key], ["/ca.crt", "/s.crt", "/p.key"].map(PathBuf::from));
 
-        assert!(read("--config-file=/missing.yml").unwrap_err().message.contains("missing.yml"));
+        assert!(read("--config-file=/missing.yml").unwrap_err().message.plain().contains("missing.yml"));
         assert!(read("--force-new-cluster --name=a").unwrap().is_forced);
     }
 }

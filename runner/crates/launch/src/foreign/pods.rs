@@ -105,6 +105,8 @@ fn expand(container: &Container) -> (Vec<String>, Variables) {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     const MANIFEST: &str = "\
@@ -130,6 +132,6 @@ spec:
         assert_eq!((member.data_dir.as_path(), spec.peer_urls.len()), (Path::new("/mnt/fast/etcd"), 0));
 
         let unmounted = parse(&MANIFEST.replace("=/data/", "=/var/"), false).unwrap_err();
-        assert_eq!(unmounted.message, "/var/etcd is not on a directory of the node");
+        assert_eq!(unmounted.message.plain(), "/var/etcd is not on a directory of the node");
     }
 }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use runner_core::Problem;
+use runner_core::message::Message;
 
 use super::options::{DEFAULT_PEER_URL, Described, read_text};
 use super::{ForeignUnitConfig, pods, units};
@@ -40,7 +41,7 @@ pub enum Launch {
 #[derive(Clone, Debug)]
 pub struct Unread {
     /// What runner has not understood.
-    pub reason: String,
+    pub reason: Message,
     /// Whether it is meant to start an etcd. A script may do anything.
     pub is_etcd: bool,
     /// A manifest's text.

@@ -3,6 +3,7 @@
 
 use std::net::IpAddr;
 
+use runner_core::code::Code;
 use runner_core::pipeline::{Failure, Finding};
 
 const LOOPBACK_INTERFACE: &str = "lo";
@@ -61,7 +62,7 @@ impl DefaultAddress {
     pub fn to_finding(&self) -> Finding {
         let Self { ip, interface } = self;
         Finding::info(
-            "advertise-address-chosen",
+            Code::AdvertiseAddressChosen,
             format!("no advertise address is given: using {ip}, by the default route through {interface}, as kubeadm does"),
         )
         .with_remedy(format!("if the other nodes cannot reach it, {ADDRESS_HINT}"))

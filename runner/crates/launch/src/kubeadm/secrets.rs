@@ -1,7 +1,7 @@
 //! Keeps bootstrap tokens and the certificate key out of everything that runner prints.
 
-use runner_core::Problem;
 use runner_core::pipeline::Failure;
+use runner_core::{Problem, message};
 
 /// The secrets of a join line.
 ///
@@ -71,12 +71,18 @@ impl Secrets {
 
     /// Takes the secrets out of the problem.
     pub fn redact_problem(&self, problem: &mut Problem) {
-        for text in problem.hints.iter_mut().chain([&mut problem.message]) {
-            *text = self.redact(text);
+        problem.message = problem.message.map_text(|text| self.redact(text));
+        let mut names_variable = false;
+        for hint in &mut problem.hints {
+            *hint = hint.map_text(|text| {
+                let redacted = self.redact(text);
+                names_variable |= self.variables.iter().any(|(name, _)| redacted.contains(&format!("${{{name}")));
+                redacted
+            });
         }
-        if problem.hints.iter().any(|hint| hint.contains("${KUBEADM_")) {
+        if names_variable {
             let names = self.variable_names().join(" and ");
-            problem.hints.push(format!("secrets are not printed: set {names} first, or repeat the line that you ran"));
+            problem.hints.push(message!("secrets are not printed: set {names} first, or repeat the line that you ran"));
         }
     }
 }

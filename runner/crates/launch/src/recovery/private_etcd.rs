@@ -15,8 +15,8 @@ use tokio::process::Child;
 use crate::data_dir::Directories;
 use crate::program::EtcdProgram;
 use crate::{flags, has_flag, log};
-use runner_core::Problem;
 use runner_core::pipeline::MemberSpec;
+use runner_core::{Problem, message};
 
 /// The socket on which etcd says that it serves, as it does to systemd (`notifySystemd` in server/etcdmain/main.go).
 const NOTIFY_SOCKET: &str = "notify";
@@ -121,7 +121,7 @@ fn has_only_lost_its_listeners(log: impl Iterator<Item = String>) -> bool {
 fn explain_end(status: ExitStatus, log_file: &Path) -> Problem {
     let lines = log::tail(log_file, REPORTED_LOG_LINES);
     let mut problem = Problem::new(format!("etcd cannot start from the prepared data ({status})"));
-    problem.hints.extend(lines.iter().map(|line| format!("it logged: {line}")));
+    problem.hints.extend(lines.iter().map(|line| message!("it logged: {line}")));
     problem.hint(format!("its log: {}", log_file.display()))
 }
 

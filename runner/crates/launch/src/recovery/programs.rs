@@ -11,8 +11,8 @@ use tokio::process::Command;
 use super::program_trust::check_irreplaceable;
 use crate::program::EtcdProgram;
 use crate::{Installation, StaticPodLauncher, process_table};
-use runner_core::Problem;
 use runner_core::text::quote_for_shell;
+use runner_core::{Problem, message};
 
 const HELP_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -122,7 +122,7 @@ async fn check_etcd(installation: &Installation, etcd: &EtcdProgram, own: Option
     };
     let found = etcd.version().await.map_err(|problem| {
         let problem =
-            Problem::new(format!("runner needs etcd's program to prepare the data: {}", problem.message)).hint(&hint);
+            Problem::new(message!("runner needs etcd's program to prepare the data: {}", problem.message)).hint(&hint);
         match (installation, own) {
             (Installation::StaticPod(launcher), None) => problem.hint(advise_image(launcher, "--etcd", "etcd")).hint(
                 "if the kubelet is about to start etcd's container again, wait: runner then takes the program from there",

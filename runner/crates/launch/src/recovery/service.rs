@@ -6,7 +6,7 @@ use crate::data_dir::hold;
 use crate::foreign::pods;
 use crate::{Installation, MemberConfig, StaticPodConfig, StaticPodLauncher, SystemdConfig, SystemdLauncher};
 use runner_core::pipeline::{Identity, MemberSpec};
-use runner_core::{Problem, runner};
+use runner_core::{Problem, message, runner};
 
 /// The name under which a suspended pod's manifest is kept.
 const KEPT_MANIFEST: &str = "etcd.yaml";
@@ -19,7 +19,7 @@ pub async fn check_service(installation: &Installation) -> Result<(), Problem> {
         let text = format!("{} does not start etcd from {}, as it did at the join", path.display(), data_dir.display());
         return Err(Problem::new(text)
             .hint("if a disk is not mounted, mount it")
-            .hint(format!("if the unit itself is lost, run {} first", runner!("start --from-data DIR"))));
+            .hint(message!("if the unit itself is lost, run {} first", runner!(Start, "--from-data", "DIR"))));
     }
     let files = match installation {
         Installation::Process(_) => Vec::new(),

@@ -207,6 +207,7 @@ fn failed(act: &str, path: &Path, error: &std::io::Error) -> Problem {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     use std::fs;
     use std::os::unix::fs::{PermissionsExt, symlink};
 
@@ -272,7 +273,11 @@ mod tests {
         fs::write(path.join(FILE), "apiVersion: v1\n").unwrap();
         let refused = [folder.write(&format!("{MARK}n1\n")).unwrap_err(), folder.remove().unwrap_err()];
         for error in refused {
-            assert!(error.message.ends_with("meanwhile: it is a manifest that runner did not write"), "{}", error.message);
+            assert!(
+                error.message.plain().ends_with("meanwhile: it is a manifest that runner did not write"),
+                "{}",
+                error.message.plain()
+            );
         }
         assert_eq!(fs::read_to_string(path.join(FILE)).unwrap(), "apiVersion: v1\n");
         assert!(!path.join(UNFINISHED).exists());
@@ -281,7 +286,8 @@ mod tests {
     #[test]
     fn a_folder_that_cannot_be_trusted_is_refused() {
         let (above, path) = made();
-        let message = |path: &Path| Folder::open(path).unwrap_err().message.replace(above.path().to_str().unwrap(), "DIR");
+        let message =
+            |path: &Path| Folder::open(path).unwrap_err().message.plain().replace(above.path().to_str().unwrap(), "DIR");
         assert_eq!(message(&above.path().join("no")), "the manifests directory DIR/no does not exist");
         symlink(&path, above.path().join("link")).unwrap();
         assert_eq!(

@@ -63,10 +63,12 @@ fn etcd_in(tag: &str) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     fn read(image: &str, given: Option<&str>) -> String {
-        version(image, given).map_or_else(|error| error.message, |version| version.to_string())
+        version(image, given).map_or_else(|error| error.message.plain(), |version| version.to_string())
     }
 
     #[test]

@@ -85,6 +85,8 @@ fn same(a: &Path, b: &Path) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     fn asked(text: &str, given: Option<&str>) -> Result<(PathBuf, PathBuf), String> {
@@ -96,7 +98,7 @@ mod tests {
             kubelet_config: path.clone(),
             ..StaticPodConfig::default()
         };
-        let named = |error: Problem| error.message.replace(path.to_str().unwrap(), "FILE");
+        let named = |error: Problem| error.message.plain().replace(path.to_str().unwrap(), "FILE");
         let kubelet = Kubelet::read(&path).map_err(named)?;
         Ok((kubelet.manifests_dir(&config).map_err(named)?, kubelet.pod_logs()))
     }

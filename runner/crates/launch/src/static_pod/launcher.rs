@@ -6,16 +6,16 @@ use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
+use runner_core::message::Message;
 use tokio::time::Instant;
 
 use super::folder::{Folder, Found};
-use super::image;
 use super::kubelet::Kubelet;
-use super::log_dir;
 use super::manifest::{self, mounts};
 use super::pod_log::Starts;
 use super::pod_removal::{KUBELET, Pods};
 use super::probes::Probes;
+use super::{image, log_dir};
 use crate::data_dir::Claim;
 use crate::member_processes::MemberProcesses;
 use crate::member_settings::forward_member_settings;
@@ -23,9 +23,9 @@ use crate::process_table::{self, Process};
 use crate::{
     EtcdVersion, MemberConfig, StaticPodConfig, blocking, data_dir, flags, host_names, log, mark, preflight, refuse,
 };
-use runner_core::Problem;
 use runner_core::cluster::{Member, MemberId};
 use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::{Problem, message};
 
 mod installed;
 mod start;
@@ -258,7 +258,7 @@ impl StaticPodLauncher {
                 process.end().await.map_err(|mut error| {
                     error
                         .hints
-                        .push("find its container with `crictl ps --name etcd` and stop it with `crictl stop`".to_owned());
+                        .push("find its container with `crictl ps --name etcd` and stop it with `crictl stop`".into());
                     error
                 })?;
             }
@@ -339,7 +339,11 @@ impl Launcher for StaticPodLauncher {
         }
         self.asked_for.fetch_add(1, Ordering::Relaxed);
         // A security module can forbid signals to a container. A refused signal cannot arrive later, so the join may go on.
-        Ok(self.end(whose).await.inspect_err(|error| tracing::warn!("the learner cannot be restarted: {error}")).is_ok())
+        Ok(self
+            .end(whose)
+            .await
+            .inspect_err(|error| tracing::warn!("the learner cannot be restarted: {:?}", error.message))
+            .is_ok())
     }
 
     fn restart_takes(&self) -> Duration {
@@ -400,25 +404,25 @@ impl Launcher for StaticPodLauncher {
         matches!(self.has_manifest(), Ok(false)) && self.runs_as_pod().await
     }
 
-    async fn where_to_look(&self) -> Vec<String> {
+    async fn where_to_look(&self) -> Vec<Message> {
         let Ok(folder) = self.folder() else { return Vec::new() };
         let path = folder.manifest();
         let (Ok(kubelet), Ok(Found::Ours { since, .. })) = (self.kubelet(), folder.found()) else { return Vec::new() };
         let mut hints = Vec::new();
         match Starts::since(&kubelet.pod_logs(), since).newest {
-            Some(log) => hints.push(format!("its log: {}", log.display())),
+            Some(log) => hints.push(message!("its log: {}", log.display())),
             None => {
-                hints.push(format!(
+                hints.push(message!(
                     "the kubelet has not started anything from {} yet: see `journalctl -u kubelet`",
                     path.display()
                 ));
-                hints.push(format!(
+                hints.push(message!(
                     "check that this node has the image: `crictl images`; if not, `crictl pull {}`",
                     self.find_image()
                 ));
             }
         }
-        hints.push("see its containers: `crictl ps -a --name etcd`".to_owned());
+        hints.push("see its containers: `crictl ps -a --name etcd`".into());
         hints
     }
 

@@ -6,12 +6,13 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use k8s_openapi::api::core::v1::{Container, Pod};
+use runner_core::message::Message;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{flags, refuse};
 use runner_config::document::{Format, MAX_SIZE};
-use runner_core::{Problem, user_file};
+use runner_core::{Problem, message, user_file};
 
 mod arguments;
 mod mounts;
@@ -89,7 +90,7 @@ pub(super) fn apply(pod: &Pod, patches: &[PodPatch]) -> Result<Pod, Problem> {
     let invalid = |e: serde_json::Error| refuse(format!("the patches in {} leave no valid pod: {e}", folder.display()), &[]);
     let mut patched = serde_json::from_value(patched).map_err(invalid)?;
     keep_member(pod, &mut patched)
-        .map_err(|(what, hint)| refuse(format!("the patches in {} {what}", folder.display()), &[hint]))?;
+        .map_err(|(what, hint)| refuse(message!("the patches in {} {}", folder.display(), what), &[hint]))?;
     Ok(patched)
 }
 
@@ -130,23 +131,23 @@ fn one(pod: &mut Value, kind: Kind, patch: Value) -> Result<(), String> {
 
 /// Checks that the pod is still the same member's. Returns what the patches do wrong, and the way to do it. Further flags
 /// are allowed, and get the values that runner needs besides.
-fn keep_member(before: &Pod, after: &mut Pod) -> Result<(), (String, &'static str)> {
+fn keep_member(before: &Pod, after: &mut Pod) -> Result<(), (Message, &'static str)> {
     const OMIT: &str = "omit that from the patch: `kubeadm reset` and runner know etcd by it";
     const ARGS: &str = "use `etcd.local.extraArgs` in kubeadm's document";
     let etcd = |pod: &Pod| -> Option<Container> {
         pod.spec.as_ref()?.containers.iter().find(|container| container.name == "etcd").cloned()
     };
     let (Some(old), Some(new)) = (etcd(before), etcd(after)) else {
-        return Err(("remove the container etcd".to_owned(), OMIT));
+        return Err(("remove the container etcd".into(), OMIT));
     };
     let named = |pod: &Pod| (pod.metadata.name.clone(), pod.metadata.namespace.clone());
     let network = |pod: &Pod| pod.spec.as_ref().and_then(|spec| spec.host_network);
     if named(before) != named(after) || network(before) != network(after) {
-        return Err(("change the pod's name or network".to_owned(), OMIT));
+        return Err(("change the pod's name or network".into(), OMIT));
     }
     if !mounts::are_kept((before, &old), (after, &new)) {
         return Err((
-            "change the volume of etcd's data or certificates".to_owned(),
+            "change the volume of etcd's data or certificates".into(),
             "use `etcd.local.dataDir` and `certificatesDir` in kubeadm's documents",
         ));
     }
@@ -157,7 +158,7 @@ fn keep_member(before: &Pod, after: &mut Pod) -> Result<(), (String, &'static st
         (etcd.command, etcd.args) = (Some(settled), None);
     }
     let variables = new.env.into_iter().flatten().map(|variable| (variable.name, variable.value.unwrap_or_default()));
-    flags::environment(&variables.collect()).map_err(|problem| (format!("cannot be used: {}", problem.message), ARGS))
+    flags::environment(&variables.collect()).map_err(|problem| (message!("cannot be used: {}", problem.message), ARGS))
 }
 
 #[cfg(test)]

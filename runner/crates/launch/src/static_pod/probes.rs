@@ -114,6 +114,8 @@ fn asked(member: &MemberConfig) -> Result<(String, u16), Problem> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     fn probes(version: &str, startup: u64) -> Probes {
@@ -149,6 +151,6 @@ mod tests {
     fn they_ask_an_address_that_can_be_asked() {
         assert_eq!(probes("3.6.5", 240).live.http_get.unwrap().host.as_deref(), Some("::1"));
         let refused = Probes::of(&MemberConfig::default(), &"3.6.5".parse().unwrap(), Duration::ZERO).unwrap_err();
-        assert_eq!(refused.message, "a static pod's probes need etcd's metrics URL");
+        assert_eq!(refused.message.plain(), "a static pod's probes need etcd's metrics URL");
     }
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::systemctl;
 use crate::installation::{OwnFile, quote};
+use runner_core::code::Code;
 use runner_core::pipeline::Finding;
 
 /// The drop-ins that may choose etcd's data directory.
@@ -91,7 +92,7 @@ fn list_in(folders: &[PathBuf], unit: &str) -> Vec<PathBuf> {
 pub(super) async fn check(unit: &str) -> Option<Finding> {
     let files: Vec<_> = list(unit).await.iter().map(|path| quote(path)).collect();
     (!files.is_empty()).then(|| {
-        Finding::warning("unit-has-drop-ins", format!("systemd will change runner's {unit} by {}", files.join(", ")))
+        Finding::warning(Code::UnitHasDropIns, format!("systemd will change runner's {unit} by {}", files.join(", ")))
             .with_remedy("if these drop-ins were not written for this member, remove them or pass another --unit-name")
     })
 }

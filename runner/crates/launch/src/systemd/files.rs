@@ -155,6 +155,8 @@ fn place(path: &Path, text: &str, mode: u32) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message;
+    use runner_core::message::testing::Plain as _;
     use std::os::unix::fs::symlink;
 
     use super::*;
@@ -187,14 +189,14 @@ mod tests {
         let paths = Paths::of(folder.path(), "etcd").unwrap();
         fs::write(&paths.unit, "[Service]\n").unwrap();
         let said = format!("{} is not written by runner", paths.unit.display());
-        assert_eq!(paths.check().unwrap_err().message, said);
-        assert_eq!(paths.remove().unwrap_err().message, said);
+        assert_eq!(paths.check().unwrap_err().message.plain(), said);
+        assert_eq!(paths.remove().unwrap_err().message.plain(), said);
         fs::remove_file(&paths.unit).unwrap();
         symlink("/elsewhere", &paths.environment).unwrap();
-        assert!(paths.check().unwrap_err().message.ends_with("is a symbolic link or not a file"));
+        assert!(paths.check().unwrap_err().message.plain().ends_with("is a symbolic link or not a file"));
         assert_eq!(
             Paths::of(&folder.path().join("no"), "etcd").unwrap().check().unwrap_err().message,
-            format!("the directory {}/no does not exist", folder.path().display())
+            message!("the directory {}/no does not exist", folder.path().display())
         );
         for name in ["", ".hidden", "a/b", "a b", "../x"] {
             assert!(Paths::of(folder.path(), name).is_err(), "{name}");

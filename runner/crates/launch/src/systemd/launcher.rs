@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
+use runner_core::message::Message;
 
 use super::files::Paths;
 use super::systemctl::{self, Exit};
@@ -13,9 +14,9 @@ use crate::member_processes::MemberProcesses;
 use crate::member_settings::forward_member_settings;
 use crate::program::EtcdProgram;
 use crate::{SystemdConfig, blocking, data_dir, flags, host_names, log, mounts, preflight, refuse};
-use runner_core::Problem;
 use runner_core::cluster::{Member, MemberId};
 use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::{Problem, message};
 
 mod installed;
 
@@ -251,11 +252,11 @@ impl Launcher for SystemdLauncher {
         Running::No { log: words }
     }
 
-    async fn where_to_look(&self) -> Vec<String> {
+    async fn where_to_look(&self) -> Vec<Message> {
         let unit = self.unit();
-        let mut hints = vec![format!("see `systemctl status {unit}` and `journalctl -u {unit}`")];
+        let mut hints = vec![message!("see `systemctl status {unit}` and `journalctl -u {unit}`")];
         if systemctl::show(&unit).await.is_ok_and(|known| known.active == "inactive" && !known.is_stopped()) {
-            hints.push("its start waits for other units: see `systemctl list-jobs`".to_owned());
+            hints.push("its start waits for other units: see `systemctl list-jobs`".into());
         }
         hints
     }
@@ -275,7 +276,7 @@ impl Launcher for SystemdLauncher {
             return match paths.remove() {
                 Ok(()) => Ok(Guarded::Done(())),
                 // A file that runner did not write is left alone, even while its unit is not running.
-                Err(foreign) => Ok(Guarded::NotOurs(foreign.message)),
+                Err(foreign) => Ok(Guarded::NotOurs(foreign.message.quote())),
             };
         }
         systemctl::stop(&self.unit()).await?;

@@ -6,6 +6,7 @@ use std::path::Path;
 use super::systemctl::{self, Unit};
 use crate::refuse;
 use runner_core::Problem;
+use runner_core::code::Code;
 use runner_core::pipeline::Finding;
 
 const UNIT: &str = "etcd.service";
@@ -39,30 +40,32 @@ pub(super) async fn find_conflicts(own_unit: &str, data_dir: &Path) -> Vec<Findi
         return Vec::new();
     }
     let Some(unit) = systemctl::show(UNIT).await.ok().filter(|unit| is_packaged(UNIT, unit)) else { return Vec::new() };
-    let warning = |code: &str, message: String, remedy: &str| Finding::warning(code, message).with_remedy(remedy);
+    let warning = |code: Code, message: String, remedy: &str| Finding::warning(code, message).with_remedy(remedy);
 
     let mut findings = Vec::new();
     if !unit.is_stopped() {
         let message =
             format!("a package's {UNIT} is running: etcdctl without --endpoints reaches that etcd, not this member");
-        findings.push(warning("packaged-etcd-runs", message, STOP_HINT));
+        findings.push(warning(Code::PackagedEtcdRuns, message, STOP_HINT));
     }
     if data_dir.starts_with(DATA_DIR) {
         let message = format!("purging the etcd package may delete {}", data_dir.display());
-        findings.push(warning("data-dir-of-package", message, "give a new member a --data-dir outside /var/lib/etcd"));
+        findings.push(warning(Code::DataDirOfPackage, message, "give a new member a --data-dir outside /var/lib/etcd"));
     }
     findings
 }
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
     fn one_refusal_names_the_unit_and_the_data_directory() {
         let mut unit = Unit::default();
         unit.file = "/usr/lib/systemd/system/etcd.service".to_owned();
-        let hints = |name, data_dir| refuse_taken_name(name, &unit, Path::new(data_dir)).hints.join("\n");
+        let hints = |name, data_dir| refuse_taken_name(name, &unit, Path::new(data_dir)).hints.plain().join("\n");
         assert!(hints(UNIT, "/var/lib/etcd").contains("`--unit-name etcd-member --data-dir /var/lib/etcd-member`"));
         assert!(!hints(UNIT, "/var/lib/etcd-member").contains("--data-dir"));
         assert!(!hints("other.service", "/var/lib/etcd").contains("disable"));

@@ -280,15 +280,20 @@ async fn run(program: &str, arguments: &[&str], timeout: Duration) -> Result<Out
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
     fn a_failure_has_all_its_lines_and_blames_access_only_if_that_is_the_cause() {
         let bad = explain_failure(&["start"], "Unit etcd.service has a bad unit file setting.\nSee system logs.\n");
-        assert_eq!(bad.message, "`systemctl start` failed: Unit etcd.service has a bad unit file setting. See system logs.");
-        assert!(bad.hints[0].contains("journalctl"), "{:?}", bad.hints);
+        assert_eq!(
+            bad.message.plain(),
+            "`systemctl start` failed: Unit etcd.service has a bad unit file setting. See system logs."
+        );
+        assert!(bad.hints[0].plain().contains("journalctl"), "{:?}", bad.hints);
         let denied = explain_failure(&["daemon-reload"], "Failed to reload daemon: Access denied\n");
-        assert!(denied.hints[0].starts_with("run as root"), "{:?}", denied.hints);
+        assert!(denied.hints[0].plain().starts_with("run as root"), "{:?}", denied.hints);
     }
 
     #[test]

@@ -4,9 +4,10 @@
 use std::path::{Path, PathBuf};
 
 use jiff::SignedDuration;
-use runner_core::clock;
+use runner_core::code::Code;
+use runner_core::message::Message;
 use runner_core::pipeline::{Finding, Severity};
-use runner_core::runner;
+use runner_core::{clock, message, runner};
 use runner_launch::MemberTls;
 use runner_tls::pki;
 
@@ -34,7 +35,7 @@ pub(crate) fn findings(trust: &Trust, member: Option<&MemberTls>, needed: &[&Pat
         if pki::names_host(cert, name) == Some(false) {
             findings.push(
                 Finding::info(
-                    "certificate-lacks-name",
+                    Code::CertificateLacksName,
                     format!("{} names the member's addresses, but not {name}", cert.display()),
                 )
                 .with_remedy("nothing, unless clients or other members connect by that name"),
@@ -61,24 +62,19 @@ fn ends_soon(path: &Path, ca: bool) -> Option<Finding> {
         0..48 => (Severity::Warning, format!("{} expires in {hours} hours, at {end}", path.display())),
         _ => (Severity::Warning, format!("{} expires in {} days, at {end}", path.display(), hours / 24)),
     };
-    Some(
-        Finding::new(severity, "certificate-expires-soon", message).with_remedy(match ca {
-            true => {
-                "unless the file has a newer CA, replace the CA before it expires: its certificates stop working with it"
-                    .to_owned()
-            }
-            false => {
-                format!(
-                    "renew it now: {} if runner issued it, `kubeadm certs renew all` if kubeadm did",
-                    runner!("certs renew")
-                )
-            }
-        }),
-    )
+    Some(Finding::new(severity, Code::CertificateExpiresSoon, message).with_remedy(match ca {
+        true => Message::from(
+            "unless the file has a newer CA, replace the CA before it expires: its certificates stop working with it",
+        ),
+        false => {
+            message!("renew it now: {} if runner issued it, `kubeadm certs renew all` if kubeadm did", runner!(CertsRenew))
+        }
+    }))
 }
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     use std::time::Duration;
 
     use rcgen::{CertificateParams, KeyPair};
@@ -111,14 +107,17 @@ mod tests {
             let all = findings(&trust, Some(&tls), &tls.files(), name);
             let folder = format!("{}/", dir.path().display());
             let cut = |text: &str| text.replace(&folder, "").split(", at ").next().unwrap_or_default().to_owned();
-            all.iter().map(|f| format!("{:?} {}: {}", f.severity, f.code, cut(&f.message))).collect::<Vec<_>>().join("\n")
+            all.iter()
+                .map(|f| format!("{:?} {}: {}", f.severity, f.code, cut(&f.message.plain())))
+                .collect::<Vec<_>>()
+                .join("\n")
         };
         insta::assert_snapshot!(said("cp-1"), @r"
         Warning certificate-expires-soon: peer.crt expires in 5 hours
         Warning certificate-expires-soon: server.crt expires in 6 days
         ");
         let without = findings(&trust, Some(&tls), &[&tls.ca], "cp-2");
-        assert!(!without.iter().any(|finding| finding.message.contains("peer.crt")), "{without:?}");
+        assert!(!without.iter().any(|finding| finding.message.plain().contains("peer.crt")), "{without:?}");
         assert!(said("cp-2").contains("Info certificate-lacks-name: server.crt names the member's addresses, but not cp-2"));
         assert_eq!(findings(&Trust { insecure: true, ca: None, cert: None, key: None, user: None }, None, &[], "cp-1"), []);
     }

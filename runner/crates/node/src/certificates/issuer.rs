@@ -87,7 +87,7 @@ impl Issuer {
         result.map_err(|error| {
             let mut failure = pki_failure(&error);
             if has_data && matches!(error, PkiError::NotNamed { .. }) {
-                failure.hints.insert(0, LIVE_MEMBER_HINT.to_owned());
+                failure.hints.insert(0, LIVE_MEMBER_HINT.into());
             }
             failure
         })

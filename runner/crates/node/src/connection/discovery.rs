@@ -2,8 +2,10 @@
 
 use std::io::ErrorKind;
 
+use runner_core::code::Code;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Finding, Outcome};
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_kubernetes::{Api, ApiError, KubernetesSettings, discover};
 
 use crate::connection::urls::{check_url, endpoint};
@@ -59,7 +61,7 @@ pub(crate) async fn discovered(settings: Option<&KubernetesSettings>, insecure: 
     let api = Api::new(settings.kubeconfig.clone());
     let pods = discover(&api, &settings.node).await.map_err(|error| not_found(&error))?;
     let mut found = Found { images: pods.images, ..Found::default() };
-    let mut passed_over = pods.passed_over;
+    let mut passed_over = Vec::from_iter(pods.passed_over.into_iter().map(Message::from));
     for url in pods.endpoints {
         match check_url(&url, "an etcd pod's annotation", insecure) {
             Ok(()) => found.endpoints.push(url),
@@ -74,11 +76,11 @@ pub(crate) async fn discovered(settings: Option<&KubernetesSettings>, insecure: 
         return Err(failure.hint("pass --endpoints: an etcd that runs outside of Kubernetes has no pods"));
     }
     found.notes.push(Finding::info(
-        "endpoints-discovered",
+        Code::EndpointsDiscovered,
         format!("etcd was found through its pods: {}", found.endpoints.join(", ")),
     ));
     found.notes.extend(passed_over.into_iter().map(|message| {
-        Finding::warning("etcd-pod-passed-over", message)
+        Finding::warning(Code::EtcdPodPassedOver, message)
             .with_remedy("check the pod's annotations; kubeadm writes them into /etc/kubernetes/manifests/etcd.yaml")
     }));
     Ok(found)
@@ -102,7 +104,7 @@ fn explain_missing_api() -> Failure {
             let failure =
                 Failure::bad_input("--endpoints is not given, and runner cannot find etcd without the Kubernetes API");
             match listing {
-                Ok(_) => failure.hint(format!("a new kubeadm node joins with {}", runner!("kubeadm-join").mentioned())),
+                Ok(_) => failure.hint(message!("a new kubeadm node joins with {}", runner!(KubeadmJoin).mentioned())),
                 Err(_) => failure,
             }
         }

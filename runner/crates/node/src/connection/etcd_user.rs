@@ -60,6 +60,8 @@ impl User {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -70,6 +72,9 @@ mod tests {
         let user = User::named(Some("root"), Some(path)).unwrap();
         assert_eq!((user.name(), user.password().unwrap().as_str()), ("root", "a word "));
         let told = User::named(Some("root:word"), None).unwrap().password().unwrap_err().problem;
-        assert!(told.message.starts_with("--user: give only the name") && !told.message.contains("word:"), "{told}");
+        assert!(
+            told.message.plain().starts_with("--user: give only the name") && !told.message.plain().contains("word:"),
+            "{told:?}"
+        );
     }
 }

@@ -3,26 +3,37 @@
 use runner_core::pipeline::Failure;
 use runner_core::url::host;
 
-/// Checks an endpoint. Adds `https://`, or `http://` without TLS, if the endpoint has no scheme.
+/// Does the same as [`parse_endpoint`] for a value of `--endpoints`.
 pub fn endpoint(text: &str, insecure: bool) -> Result<String, Failure> {
+    parse_endpoint(text, insecure).map_err(|failure| name_flag("--endpoints", failure))
+}
+
+/// Checks an endpoint. Adds `https://`, or `http://` without TLS, if the endpoint has no scheme.
+pub(crate) fn parse_endpoint(text: &str, insecure: bool) -> Result<String, Failure> {
     let text = text.trim().trim_end_matches('/');
     if text.split_once(':').is_some_and(|(scheme, rest)| matches!(scheme, "unix" | "unixs") && rest.parse::<u16>().is_err())
     {
-        return Err(Failure::bad_input(format!(
-            "--endpoints: {text:?} is a Unix socket, and runner reaches members over TCP"
-        ))
-        .hint("give a member's client URL, such as https://10.0.0.1:2379"));
+        return Err(Failure::bad_input(format!("{text:?} is a Unix socket, and runner reaches members over TCP"))
+            .hint("give a member's client URL, such as https://10.0.0.1:2379"));
     }
     let scheme = if insecure { "http" } else { "https" };
     let url = if text.contains("://") { text.to_owned() } else { format!("{scheme}://{text}") };
-    check_url(&url, "--endpoints", insecure)?;
+    check_parts(&url, insecure)?;
     Ok(url)
 }
 
 /// Refuses a URL that no member can have: a wrong scheme, no host, no port, or a path.
 pub fn check_url(url: &str, flag: &str, insecure: bool) -> Result<(), Failure> {
-    let wrong =
-        |what: &str| Failure::bad_input(format!("{flag}: {url:?} {what}")).hint("give a URL such as https://10.0.0.1:2379");
+    check_parts(url, insecure).map_err(|failure| name_flag(flag, failure))
+}
+
+fn name_flag(flag: &str, mut failure: Failure) -> Failure {
+    failure.message.prepend(format!("{flag}: "));
+    failure
+}
+
+fn check_parts(url: &str, insecure: bool) -> Result<(), Failure> {
+    let wrong = |what: &str| Failure::bad_input(format!("{url:?} {what}")).hint("give a URL such as https://10.0.0.1:2379");
     let Some((scheme, rest)) = url.split_once("://") else { return Err(wrong("is not a URL")) };
     match (scheme, insecure) {
         ("https", false) | ("http", true) => {}
@@ -63,10 +74,12 @@ pub(crate) fn is_loopback(url: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     fn refused(url: &str, insecure: bool) -> String {
-        check_url(url, "--peer-url", insecure).unwrap_err().problem.message
+        check_url(url, "--peer-url", insecure).unwrap_err().problem.message.plain()
     }
 
     #[test]

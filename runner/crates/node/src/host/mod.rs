@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use runner_core::Problem;
 use runner_core::cluster::oracle::Forecast;
+use runner_core::message::{Message, Renderer};
 use runner_core::pipeline::{Finding, Outcome};
 use runner_core::run_log::RunLog;
 use runner_policy::defaults::Defaults;
@@ -27,12 +28,8 @@ pub trait Host: Operator + Signals + Sync {
 
     fn get_backend(&self) -> &dyn Backend;
 
-    fn say(&self, text: &str);
-
-    /// Says a line that has other members' words in it, without their control characters.
-    fn say_cleaned(&self, text: &str);
-
-    fn warn(&self, text: &str);
+    /// Shows a message, with this invocation's flags in its commands.
+    fn show(&self, tone: Tone, message: Message);
 
     /// Reports findings that belong to no run.
     fn report_findings(&self, findings: &[Finding]);
@@ -47,7 +44,7 @@ pub trait Host: Operator + Signals + Sync {
     fn report_forecast(&self, forecast: Forecast);
 
     /// Reports the success of a command that needed no run.
-    fn report_result(&self, outcome: Outcome, message: String, is_changed: bool);
+    fn report_result(&self, outcome: Outcome, message: Message, is_changed: bool);
 
     /// Spells the commands in messages for this kind of node from now on. The first call counts.
     fn note_installer(&self, installer: Installer);
@@ -58,15 +55,38 @@ pub trait Host: Operator + Signals + Sync {
     /// Returns a function that says things from another task.
     fn announcer(&self) -> Announcer;
 
-    /// Returns the text with this invocation's flags in its commands.
-    fn complete(&self, text: &str) -> String;
+    /// Returns the renderer for the operator's terminal.
+    fn get_renderer(&self) -> &dyn Renderer;
 
-    /// Does the same for a problem and its hints.
-    fn complete_problem(&self, problem: &Problem) -> Problem;
+    /// Returns the renderer for readers outside this node, such as notifiers.
+    fn get_outside_renderer(&self) -> Arc<dyn Renderer>;
 
     /// Writes the record of a run that does not go through the pipeline, and sends its spans. Neither changes the exit status.
     fn keep_record(&self, state: &MemberState, log: &RunLog);
 
     /// Opens the output and the record of a run that goes through the pipeline.
     fn open_report(&self, run: RunOutline<'_>) -> Arc<dyn RunReport>;
+}
+
+/// How a message is shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Tone {
+    Plain,
+    /// As one line without control characters, because it has other members' words in it.
+    Cleaned,
+    Warning,
+}
+
+impl dyn Host + '_ {
+    pub(crate) fn say(&self, message: impl Into<Message>) {
+        self.show(Tone::Plain, message.into());
+    }
+
+    pub(crate) fn say_cleaned(&self, message: impl Into<Message>) {
+        self.show(Tone::Cleaned, message.into());
+    }
+
+    pub(crate) fn warn(&self, message: impl Into<Message>) {
+        self.show(Tone::Warning, message.into());
+    }
 }

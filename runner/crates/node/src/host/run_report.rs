@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
-use runner_core::event::{Event, EventSink};
+use runner_core::event::EventSink;
+use runner_core::message::{Message, Renderer};
 use runner_core::pipeline::RunPlan;
 use runner_host::Recorder;
 use serde_json::Value;
@@ -27,13 +28,13 @@ pub struct RunOutline<'a> {
 /// Shows one run to the operator, and keeps its record.
 pub trait RunReport: Send + Sync {
     /// Returns the receiver of the run's events.
-    fn get_sink(&self) -> Arc<dyn EventSink>;
+    fn get_sink(&self) -> Arc<dyn EventSink<Message>>;
 
     /// Returns a receiver that also passes the events to a reader outside this node.
-    fn add_outside_reader(&self, reader: Arc<dyn EventSink>) -> Arc<dyn EventSink>;
+    fn add_outside_reader(&self, reader: Arc<dyn EventSink>) -> Arc<dyn EventSink<Message>>;
 
-    /// Writes this invocation's flags into the commands of an event that leaves this node.
-    fn complete_for_outside(&self, event: Event) -> Event;
+    /// Returns the renderer for the events that leave this node.
+    fn get_outside_renderer(&self) -> Arc<dyn Renderer>;
 
     /// Returns how many warnings the operator has seen, also before the run began.
     fn get_warning_count(&self) -> Arc<AtomicUsize>;

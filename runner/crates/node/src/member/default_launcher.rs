@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use runner_core::message;
 use runner_core::pipeline::Failure;
 use runner_core::terms::LauncherKind;
 use runner_launch::{MEMBER, MemberConfig, ProcessConfig, SystemdConfig, check_systemd_usable};
@@ -47,7 +48,7 @@ pub(crate) async fn choose(defaults: &mut Defaults, state: &MemberState, data_di
     }
     match check_systemd_usable(&defaults.unit_dir).await {
         Ok(()) => Ok(LauncherKind::Systemd),
-        Err(problem) => Err(Failure::bad_input(format!(
+        Err(problem) => Err(Failure::bad_input(message!(
             "nothing would start etcd after a reboot: this is not a kubeadm node, and {}",
             problem.message
         ))

@@ -1,10 +1,10 @@
 //! Tells a member's own machine from a copy of that machine, on which no command may act for the member.
 
 use runner_core::cluster::{Cluster, Member};
+use runner_core::code::Code;
 use runner_core::pipeline::{Failure, Identity};
-use runner_core::refusal::Code;
-use runner_core::runner;
 use runner_core::text::{get_authority, quote_for_shell};
+use runner_core::{message, runner};
 use runner_launch::{Installation, listens_here};
 
 use super::NodeMember;
@@ -43,7 +43,7 @@ fn refuse_moved(name: &str, url: &str) -> Failure {
     Failure::refusal(Code::MemberMayBeHere, text)
         .hint("if its unit names a copy that was made while this etcd ran, undo that edit before etcd stops: the copy lacks later writes")
         .hint("if its unit or manifest is missing, put your copy back")
-        .hint(format!("or run {} with the directory that this etcd uses", runner!("start --from-data DIR")))
+        .hint(message!("or run {} with the directory that this etcd uses", runner!(Start, "--from-data", "DIR")))
 }
 
 /// Refuses unless this machine has one of the addresses under which the cluster lists the member. A copy of its machine has none,
@@ -61,10 +61,10 @@ fn refuse_other_address(listed: &Member) -> Failure {
     let text =
         format!("{} is listed at {}, which is not an address of this machine", listed.label(), listed.peer_urls.join(", "));
     Failure::refusal(Code::MemberRunsElsewhere, text)
-        .hint(format!("if this machine is a copy, stop its etcd, and run {} while the original runs", runner!("leave --only-here")))
-        .hint(format!(
+        .hint(message!("if this machine is a copy, stop its etcd, and run {} while the original runs", runner!(Leave, "--only-here")))
+        .hint(message!(
             "only if this is the member's own machine, with a new address or behind NAT, run {}, and then the same command again",
-            runner!("remove {}", listed.id)
+            runner!(Remove, listed.id)
         ))
 }
 
@@ -105,9 +105,9 @@ async fn is_other_machine(url: &str) -> bool {
 
 pub(crate) fn refuse_copy(name: &str, url: &str) -> Failure {
     let text = format!("{name} answers at {url}, but not from the data here: this machine has a copy of its files");
-    Failure::refusal(Code::MemberRunsElsewhere, text).hint(format!(
+    Failure::refusal(Code::MemberRunsElsewhere, text).hint(message!(
         "to clean this machine and keep the member, stop any etcd here, and run {}",
-        runner!("leave --only-here --name {}", quote_for_shell(name))
+        runner!(Leave, "--only-here", "--name", quote_for_shell(name))
     ))
 }
 
@@ -119,6 +119,8 @@ pub(crate) fn refuse_unproved_copy(name: &str) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[tokio::test]
@@ -138,7 +140,7 @@ mod tests {
             learner: false,
         };
         check_has_address(&at("http://127.0.0.1:2380")).await.unwrap();
-        insta::assert_snapshot!(check_has_address(&at("http://192.0.2.77:2380")).await.unwrap_err(), @r"
+        insta::assert_snapshot!(check_has_address(&at("http://192.0.2.77:2380")).await.unwrap_err().plain(), @r"
         m1 is listed at http://192.0.2.77:2380, which is not an address of this machine [member-runs-elsewhere]
         hint: if this machine is a copy, stop its etcd, and run `runner leave --only-here` while the original runs
         hint: only if this is the member's own machine, with a new address or behind NAT, run `runner remove a1`, and then the same command again
@@ -147,13 +149,13 @@ mod tests {
 
     #[test]
     fn the_words_are_pinned() {
-        insta::assert_snapshot!(refuse_moved("m1", "URL"), @r"
+        insta::assert_snapshot!(refuse_moved("m1", "URL").plain(), @r"
         m1 answers at URL on this machine, but not from the data directory that runner knows [member-may-be-here]
         hint: if its unit names a copy that was made while this etcd ran, undo that edit before etcd stops: the copy lacks later writes
         hint: if its unit or manifest is missing, put your copy back
         hint: or run `runner start --from-data DIR` with the directory that this etcd uses
         ");
-        insta::assert_snapshot!(format!("{}\n\n{}", refuse_copy("m1", "URL"), refuse_unproved_copy("m1")), @r"
+        insta::assert_snapshot!(format!("{}\n\n{}", refuse_copy("m1", "URL").plain(), refuse_unproved_copy("m1").plain()), @r"
         m1 answers at URL, but not from the data here: this machine has a copy of its files [member-runs-elsewhere]
         hint: to clean this machine and keep the member, stop any etcd here, and run `runner leave --only-here --name m1`
 

@@ -1,5 +1,7 @@
 //! Collects the evidence about this node's members: journals, processes, data, units and manifests. `choice` says what follows.
 
+use runner_core::message;
+use runner_core::message::Message;
 use runner_core::pipeline::Failure;
 use runner_core::text::quote_for_shell;
 use runner_launch::foreign::{Described, Launch, Starter, find_processes, find_starters, read_config_file};
@@ -21,9 +23,9 @@ use crate::state::StateDir;
 pub(crate) struct Evidence {
     pub(crate) members: Vec<NodeMember>,
     /// A sentence for each starter that was passed over, although it may start an etcd.
-    pub(crate) warnings: Vec<String>,
+    pub(crate) warnings: Vec<Message>,
     /// The same for those that matter only if no member is found.
-    doubts: Vec<String>,
+    doubts: Vec<Message>,
     /// The enabled units among those, which runner can read once their etcd runs.
     stopped_units: Vec<String>,
     /// Why a journal or a starter of etcd cannot be read. Its member may be the one that is meant.
@@ -112,7 +114,7 @@ impl Evidence {
         }
         let (members, passed_over) = choice::select(candidates, &rustix::system::uname().nodename().to_string_lossy());
         for member in passed_over {
-            self.warnings.push(format!("passed over {}, which has etcd's default address", member.label()));
+            self.warnings.push(message!("passed over {}, which has etcd's default address", member.label()));
         }
         members
     }
@@ -179,8 +181,9 @@ impl Evidence {
         sightings
     }
 
-    fn pass_over(&mut self, starter: &str, reason: &str, is_etcd: bool) {
-        let text = format!("cannot tell what {starter} starts: {reason}");
+    fn pass_over(&mut self, starter: &str, reason: impl Into<Message>, is_etcd: bool) {
+        let reason = reason.into();
+        let text = message!("cannot tell what {starter} starts: {}", reason);
         if is_etcd {
             self.unreadable.push(Failure::bad_input(text.clone()).hint(
                 "fix that, or take away what nobody needs; if this command is about another member of this node, pass its --name",
@@ -213,14 +216,14 @@ impl Evidence {
     pub(crate) fn explain(&self, mut failure: Failure) -> Failure {
         let starts = self.stopped_units.iter().map(|unit| {
             let start = format!("`systemctl start {}`", quote_for_shell(unit));
-            format!("if {unit} starts this node's member, and the data is still there, run {start}; then run the same command again")
+            message!("if {unit} starts this node's member, and the data is still there, run {start}; then run the same command again")
         });
         failure.hints.splice(..0, self.list_doubts().cloned().chain(starts));
         failure
     }
 
     /// Returns a sentence for each starter that was passed over.
-    pub(crate) fn list_doubts(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn list_doubts(&self) -> impl Iterator<Item = &Message> {
         self.warnings.iter().chain(&self.doubts)
     }
 

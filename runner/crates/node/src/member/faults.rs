@@ -3,11 +3,12 @@
 use std::fs::File;
 use std::path::Path;
 
+use runner_core::code::Code;
 use runner_core::diagnosis::StoppedMember;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Finding, Severity};
-use runner_core::refusal::Code;
-use runner_core::runner;
 use runner_core::url::host;
+use runner_core::{message, runner};
 use runner_database::{BoltError, ContentsError, contents};
 use runner_launch::Installation;
 use runner_launch::foreign::find_rivals;
@@ -21,16 +22,16 @@ use super::seal::RESTART_WARNING;
 /// Returns a finding for a fence, for a damaged database, for each second starter, and for each certificate that lacks the member's address.
 pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Finding> {
     let (name, mut findings) = (&member.plan.name, Vec::new());
-    let mut add = |severity, code: &str, message, remedy| {
+    let mut add = |severity, code: Code, message: Message, remedy: Message| {
         let member = member.identity.map(|identity| identity.member_id.to_string());
-        findings.push(Finding { severity, code: code.to_owned(), message, remedy: Some(remedy), member });
+        findings.push(Finding { severity, code, message, remedy: Some(remedy), member });
     };
     if let Some(fence) = member.find_fence() {
-        add(Severity::Error, Code::MemberFenced.name(), fence.message.clone(), fence.hints.join("; "));
+        add(Severity::Error, Code::MemberFenced, fence.message.clone(), Message::join(&fence.hints, "; "));
     }
     if let Some(installation) = member.installation() {
         if let Some(damage) = find_damage(&installation).await {
-            add(Severity::Error, Code::DatabaseDamaged.name(), damage.message.clone(), damage.hints.join("; "));
+            add(Severity::Error, Code::DatabaseDamaged, damage.message.clone(), Message::join(&damage.hints, "; "));
         }
         if !matches!(member.started_by, StartedBy::Supervisor(_) | StartedBy::Process(_)) {
             let rivals = find_rivals(&installation, &member.plan.peer_urls, &defaults.locate_kubelet()).await;
@@ -39,9 +40,9 @@ pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Findin
                     format!("{} starts a second etcd with the data or the address of {name}", rival.path.display());
                 add(
                     Severity::Warning,
-                    Code::OldStarterRemains.name(),
-                    message,
-                    format!("if nothing needs it, run `{}`; {RESTART_WARNING}", rival.removal),
+                    Code::OldStarterRemains,
+                    message.into(),
+                    message!("if nothing needs it, run `{}`; {RESTART_WARNING}", rival.removal),
                 );
             }
         }
@@ -54,7 +55,7 @@ pub async fn find_faults(member: &NodeMember, defaults: &Defaults) -> Vec<Findin
         if !hosts.is_empty() && hosts.iter().all(|host| pki::names_host(file, host) == Some(false)) {
             let message = format!("{} does not name {}, where {name} is reached", file.display(), hosts.join(" or "));
             let remedy = "issue this node a certificate with that address: another node's does not fit, and a renewal keeps the old names";
-            add(Severity::Error, "certificate-lacks-address", message, remedy.to_owned());
+            add(Severity::Error, Code::CertificateLacksAddress, message.into(), remedy.into());
         }
     }
     findings
@@ -76,8 +77,8 @@ pub(crate) async fn find_damage(installation: &Installation) -> Option<Failure> 
 
 fn refuse_damaged(path: &Path, reason: &str) -> Failure {
     Failure::refusal(Code::DatabaseDamaged, format!("etcd cannot start from {}: {reason}", path.display()))
-        .hint(format!("if the other members have a quorum, run {}, and add this node again", runner!("leave")))
-        .hint(format!("if no other member has its data, run {}", runner!("recover --snapshot FILE")))
+        .hint(message!("if the other members have a quorum, run {}, and add this node again", runner!(Leave)))
+        .hint(message!("if no other member has its data, run {}", runner!(Recover, "--snapshot", "FILE")))
 }
 
 /// Returns what the member's etcd has logged last, if that etcd has exited.
@@ -91,11 +92,13 @@ pub async fn find_stop(member: &NodeMember) -> Option<StoppedMember> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
     fn the_words_are_pinned() {
-        insta::assert_snapshot!(refuse_damaged("/db".as_ref(), "REASON"), @r"
+        insta::assert_snapshot!(refuse_damaged("/db".as_ref(), "REASON").plain(), @r"
         etcd cannot start from /db: REASON [database-damaged]
         hint: if the other members have a quorum, run `runner leave`, and add this node again
         hint: if no other member has its data, run `runner recover --snapshot FILE`

@@ -1,8 +1,9 @@
 //! A member that a cluster has removed stays stopped, until the operator says that the removal was a mistake.
 
+use runner_core::code::Code;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::refusal::Code;
-use runner_core::runner;
+use runner_core::{message, runner};
 
 use super::NodeMember;
 use crate::host::Host;
@@ -14,13 +15,13 @@ impl NodeMember {
         let text =
             format!("a cluster has removed {}, so {} keeps its etcd from starting", self.plan.name, tombstone.display());
         let refusal = Failure::refusal(Code::MemberFenced, text)
-            .hint(format!("to clean this node for a new join, run {}, which keeps the data", runner!("leave")));
+            .hint(message!("to clean this node for a new join, run {}, which keeps the data", runner!(Leave)));
         if self.knows_its_removal() {
             return Some(refusal);
         }
-        Some(refusal.hint(format!(
+        Some(refusal.hint(message!(
             "only if a recovery has removed it by mistake, as in a drill, run {} on each old node",
-            runner!("start --unfence")
+            runner!(Start, "--unfence")
         )))
     }
 
@@ -32,7 +33,7 @@ impl NodeMember {
         }
         match installation.put_tombstone() {
             Ok(()) => refusal,
-            Err(problem) => refusal.hint(format!("keep its etcd from starting yourself: {}", problem.message)),
+            Err(problem) => refusal.hint(message!("keep its etcd from starting yourself: {}", problem.message)),
         }
     }
 
@@ -50,14 +51,14 @@ impl NodeMember {
         }
         let doubts = self.check_neighbours(installation.get_launcher(), ignored, host).await?;
         if !doubts.is_empty() {
-            let text = format!("{} stays fenced: {}", self.plan.name, doubts.join("; "));
-            return Err(Failure::refusal(Code::MemberFenced, text).hint(format!(
+            let text = message!("{} stays fenced: {}", self.plan.name, Message::join(&doubts, "; "));
+            return Err(Failure::refusal(Code::MemberFenced, text).hint(message!(
                 "only if that node runs no member of the recovered cluster, run {}",
-                runner!("start --unfence --ignore-member NAME")
+                runner!(Start, "--unfence", "--ignore-member", "NAME")
             )));
         }
         installation.lift_tombstone().map_err(|problem| problem.into_failure(Outcome::BadInput))?;
-        host.say(&format!("{} is no longer fenced", self.plan.name));
+        host.say(format!("{} is no longer fenced", self.plan.name));
         host.warn("clients that have used the recovered cluster have seen higher revisions: restart them, such as Kubernetes' API servers");
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! The units, manifests and processes that runs have left on this node.
 
-use runner_core::Problem;
-use runner_core::runner;
+use runner_core::message::Message;
+use runner_core::{Problem, message, runner};
 use runner_launch::{Installation, PodRestart};
 
 use super::NodeMember;
@@ -43,7 +43,7 @@ impl NodeMember {
                 Err(failure) => Err(failure.problem),
             };
             match corrected {
-                Ok(_) => host.say(&format!("corrected {}: it can no longer bootstrap a cluster", path.display())),
+                Ok(_) => host.say(format!("corrected {}: it can no longer bootstrap a cluster", path.display())),
                 Err(problem) => warn_uncorrected(&installation, problem, host),
             }
             seen.push(path);
@@ -54,13 +54,13 @@ impl NodeMember {
 /// Warns that a correction was not made, or has not taken effect yet.
 pub(crate) fn warn_uncorrected(installation: &Installation, mut problem: Problem, host: &dyn Host) {
     if installation.can_bootstrap() {
-        problem = problem.hint(format!("run {} here once all voters are healthy", runner!("start")));
+        problem = problem.hint(message!("run {} here once all voters are healthy", runner!(Start)));
     }
-    let text = format!(
+    let text = message!(
         "the etcd of {} would bootstrap a second cluster if it lost its data: {}; {}",
         installation.own_path().unwrap_or_default().display(),
         problem.message,
-        problem.hints.join("; ")
+        Message::join(&problem.hints, "; ")
     );
     host.warn(&text);
 }

@@ -2,8 +2,9 @@
 //! module spells that command for the kind of node.
 
 use runner_core::diagnosis::Cause;
-use runner_core::printed_command::{PrintedCommand, Program, list_commands};
+use runner_core::message::{Message, Place, PrintedCommand, Verb};
 use runner_core::runner;
+use runner_core::terms::LauncherKind;
 use runner_core::text::quote_for_shell;
 use runner_policy::defaults::Defaults;
 
@@ -25,8 +26,8 @@ pub enum Installer {
     Supervisor(Supervisor),
     /// kubeadm, whose nodes need more than an etcd.
     Kubeadm,
-    /// runner, with the flags that start another member like this node's. Each flag begins with a space.
-    Runner(String),
+    /// runner, with the flags that start another member like this node's.
+    Runner(Vec<String>),
 }
 
 impl Installer {
@@ -50,36 +51,37 @@ impl Installer {
     /// Returns the supervisor's line of shell for a command that does not work on its nodes.
     pub fn translate(&self, command: &PrintedCommand) -> Option<String> {
         let Self::Supervisor(supervisor) = self else { return None };
-        supervisor.translate(command.words.split(' ').next().unwrap_or_default())
+        supervisor.translate(command.verb)
     }
 
     /// Returns the command that adds a node of this kind, if `command` would start only an etcd, or would start it in another way.
     pub fn adapt(&self, command: &PrintedCommand) -> Option<PrintedCommand> {
-        if command.program != Program::Runner || !command.is_suggested || command.words.contains(" --launcher") {
+        if command.place == Place::Nowhere || command.has_flag("launcher") {
             return None;
         }
-        let words: Vec<_> = command.words.split(' ').collect();
-        let adapted = match (self, words.as_slice()) {
-            (Self::Kubeadm, ["replace", member, ..]) => runner!("kubeadm-join JOIN_ARGUMENTS --replace {member}"),
-            (Self::Kubeadm, ["join", ..]) if command.is_elsewhere => runner!("kubeadm-join JOIN_ARGUMENTS"),
-            (Self::Runner(flags), ["replace" | "join", ..]) if command.is_elsewhere => {
-                PrintedCommand::new(Program::Runner, format!("{}{flags}", command.words))
+        let kubeadm_join = runner!(KubeadmJoin, "JOIN_ARGUMENTS").on_new_node();
+        match (self, command.verb, command.place) {
+            (Self::Kubeadm, Verb::Replace, _) => {
+                Some(kubeadm_join.with_arguments(["--replace", command.arguments.first()?]))
             }
-            _ => return None,
-        };
-        Some(adapted.elsewhere())
+            (Self::Kubeadm, Verb::Join, Place::NewNode) => Some(kubeadm_join),
+            (Self::Runner(flags), Verb::Replace | Verb::Join, Place::NewNode) => {
+                Some(PrintedCommand::new(command.verb, command.arguments.clone()).with_arguments(flags).on_new_node())
+            }
+            _ => None,
+        }
     }
 
     /// Adds the steps that the commands of this kind of node leave to the operator.
     pub fn amend(&self, cause: &mut Cause) {
-        let commands: Vec<_> = cause.next_steps.iter().flat_map(|step| list_commands(step)).collect();
+        let commands: Vec<_> = cause.next_steps.iter().flat_map(Message::commands).cloned().collect();
         match self {
             Self::Supervisor(supervisor) => supervisor.amend(cause),
             Self::Kubeadm if commands.iter().any(|command| self.adapt(command).is_some()) => {
-                if commands.iter().any(|command| command.words == "leave") {
-                    cause.next_steps.push(RESET_STEP.to_owned());
+                if commands.iter().any(|command| command.verb == Verb::Leave && command.arguments.is_empty()) {
+                    cause.next_steps.push(RESET_STEP.into());
                 }
-                cause.next_steps.push(JOIN_LINE_STEP.to_owned());
+                cause.next_steps.push(JOIN_LINE_STEP.into());
             }
             Self::Kubeadm | Self::Runner(_) => {}
         }
@@ -90,25 +92,31 @@ pub(crate) fn is_kubeadm_node(defaults: &Defaults) -> bool {
     defaults.kubeconfig.with_file_name("manifests").join("kube-apiserver.yaml").exists()
 }
 
-/// Returns the flags with which another node's member is started like this one, each after a space.
-pub fn list_join_flags(launcher: &ChosenLauncher, peer_urls: &[String], client_urls: &[String]) -> String {
-    let launcher = match launcher {
-        ChosenLauncher::StaticPod(pod) if pod.image.is_empty() => "static-pod".to_owned(),
-        ChosenLauncher::StaticPod(pod) => format!("static-pod --image {}", quote_for_shell(&pod.image)),
-        ChosenLauncher::Systemd(_) | ChosenLauncher::ForeignUnit(_) => "systemd".to_owned(),
-        ChosenLauncher::External(_) => "external".to_owned(),
-        ChosenLauncher::Process(_) => "process".to_owned(),
+/// Returns the arguments with which another node's member is started like this one.
+pub fn list_join_flags(launcher: &ChosenLauncher, peer_urls: &[String], client_urls: &[String]) -> Vec<String> {
+    let kind = match launcher {
+        ChosenLauncher::StaticPod(_) => LauncherKind::StaticPod,
+        ChosenLauncher::Systemd(_) | ChosenLauncher::ForeignUnit(_) => LauncherKind::Systemd,
+        ChosenLauncher::External(_) => LauncherKind::External,
+        ChosenLauncher::Process(_) => LauncherKind::Process,
     };
-    format!(" --launcher {launcher}{}", choose_insecure_flag(peer_urls, client_urls))
+    let mut flags = vec!["--launcher".to_owned(), kind.name().to_owned()];
+    if let ChosenLauncher::StaticPod(pod) = launcher
+        && !pod.image.is_empty()
+    {
+        flags.extend(["--image".to_owned(), quote_for_shell(&pod.image)]);
+    }
+    flags.extend(choose_insecure_flag(peer_urls, client_urls).map(str::to_owned));
+    flags
 }
 
-fn choose_insecure_flag(peer_urls: &[String], client_urls: &[String]) -> &'static str {
+fn choose_insecure_flag(peer_urls: &[String], client_urls: &[String]) -> Option<&'static str> {
     let is_plain = |urls: &[String]| !urls.is_empty() && urls.iter().all(|url| url.starts_with("http://"));
     match (is_plain(peer_urls), is_plain(client_urls)) {
-        (true, true) => " --insecure",
-        (true, false) => " --insecure=peers",
-        (false, true) => " --insecure=clients",
-        (false, false) => "",
+        (true, true) => Some("--insecure"),
+        (true, false) => Some("--insecure=peers"),
+        (false, true) => Some("--insecure=clients"),
+        (false, false) => None,
     }
 }
 
@@ -119,24 +127,25 @@ mod tests {
     #[test]
     fn unknown_urls_are_no_reason_to_turn_tls_off() {
         let plain = ["http://10.0.0.1:2380".to_owned()];
-        assert_eq!(choose_insecure_flag(&[], &[]), "");
-        assert_eq!(choose_insecure_flag(&plain, &[]), " --insecure=peers");
+        assert_eq!(choose_insecure_flag(&[], &[]), None);
+        assert_eq!(choose_insecure_flag(&plain, &[]), Some("--insecure=peers"));
     }
 
     #[test]
     fn a_node_is_added_with_the_command_of_its_kind() {
-        let replace = runner!("replace cp-2 --endpoints=URL").elsewhere();
-        let systemd = Installer::Runner(" --launcher systemd".to_owned());
+        let replace = runner!(Replace, "cp-2", "--endpoints=URL").on_new_node();
+        let systemd = Installer::Runner(vec!["--launcher".to_owned(), "systemd".to_owned()]);
         for (installer, command, expected) in [
             (&Installer::Kubeadm, replace.clone(), Some("kubeadm-join JOIN_ARGUMENTS --replace cp-2")),
-            (&Installer::Kubeadm, runner!("replace cp-2"), Some("kubeadm-join JOIN_ARGUMENTS --replace cp-2")),
-            (&Installer::Kubeadm, runner!("join").elsewhere(), Some("kubeadm-join JOIN_ARGUMENTS")),
-            (&Installer::Kubeadm, runner!("join").mentioned(), None),
+            (&Installer::Kubeadm, runner!(Replace, "cp-2"), Some("kubeadm-join JOIN_ARGUMENTS --replace cp-2")),
+            (&Installer::Kubeadm, runner!(Join).on_new_node(), Some("kubeadm-join JOIN_ARGUMENTS")),
+            (&Installer::Kubeadm, runner!(Join).mentioned(), None),
             (&systemd, replace, Some("replace cp-2 --endpoints=URL --launcher systemd")),
-            (&systemd, runner!("replace cp-2"), None),
-            (&systemd, runner!("start").elsewhere(), None),
+            (&systemd, runner!(Replace, "cp-2"), None),
+            (&systemd, runner!(Start).elsewhere(), None),
         ] {
-            assert_eq!(installer.adapt(&command).map(|adapted| adapted.words).as_deref(), expected, "{command:?}");
+            let adapted = installer.adapt(&command).map(|adapted| adapted.bare().spell("runner", ""));
+            assert_eq!(adapted, expected.map(|words| format!("runner {words}")), "{command:?}");
         }
     }
 }

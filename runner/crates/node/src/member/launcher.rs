@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use runner_core::cluster::Version;
+use runner_core::code::Code;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Finding, Launcher};
-use runner_core::refusal::Code;
 use runner_launch::foreign::{ForeignUnit, ForeignUnitConfig};
 use runner_launch::recovery::follow_own_manifest;
 use runner_launch::{
@@ -211,7 +212,7 @@ impl ChosenLauncher {
     /// Warns if the member's etcd runs without the arguments of its configuration, such as those of a kubeadm document.
     pub fn warn_of_unapplied(&self) -> Option<Finding> {
         let problem = self.installation()?.find_unapplied_flags()?;
-        Some(Finding::warning(Code::FlagsNotApplied.name(), problem.message).with_remedy(problem.hints.join("; ")))
+        Some(Finding::warning(Code::FlagsNotApplied, problem.message).with_remedy(Message::join(&problem.hints, "; ")))
     }
 
     /// Takes the folders from runner's own manifest, which is what really starts etcd.

@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use runner_core::cluster::Version;
+use runner_core::code::Code;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Identity, Launcher};
-use runner_core::refusal::Code;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_database::contents;
 use runner_launch::Installation;
 
@@ -100,17 +101,17 @@ impl NodeMember {
 }
 
 /// Refuses to recover from a data directory that may be outdated. Returns a warning if the recovery will write a lost unit or manifest.
-pub(crate) async fn check_before_recovery(member: &NodeMember, has_snapshot: bool) -> Result<Option<String>, Failure> {
+pub(crate) async fn check_before_recovery(member: &NodeMember, has_snapshot: bool) -> Result<Option<Message>, Failure> {
     let Some(installation) = member.installation() else { return Ok(None) };
     let Some(path) = installation.find_missing_starter() else { return Ok(None) };
     let witness = if has_snapshot || installation.is_data_in_use().await { Witness::Other } else { Witness::Nobody };
     let data_dir = installation.get_launcher().data_dir_name();
     // A recovery tries its own etcd on the data.
     let starter = NewStarter { path, data_dir, image: None, data_version: None, witness, has_untried_flags: false };
-    Ok(Some(format!(
+    Ok(Some(message!(
         "{}; not checked whether another directory has newer data, or etcd was upgraded: in either case run {} first",
         starter.judge(Caller::Recover)?,
-        runner!("start --from-data DIR")
+        runner!(Start, "--from-data", "DIR")
     )))
 }
 
@@ -123,8 +124,8 @@ impl NewStarter {
                 .hint("if you have moved the file away, or have this node's latest copy, put it back")
         };
         let add = |flag: &str| match caller {
-            Caller::Resume | Caller::Recover => format!("run {} first", runner!("start {flag}")),
-            Caller::Start { .. } | Caller::Init { .. } | Caller::Join => format!("run the same command with {flag}"),
+            Caller::Resume | Caller::Recover => message!("run {} first", runner!(Start, flag)),
+            Caller::Start { .. } | Caller::Init { .. } | Caller::Join => message!("run the same command with {flag}"),
         };
         if self.witness == Witness::Nobody {
             let reason =
@@ -133,15 +134,12 @@ impl NewStarter {
                 .hint(
                     "otherwise find out whether anybody has moved the data, or has restored a snapshot into another directory",
                 )
-                .hint(format!(
-                    "then {}, where DIR is the directory that etcd has used last, or that of a restore since then",
-                    add("--from-data DIR")
-                )));
+                .hint(message!("then {}, where DIR is the directory that etcd has used last, or that of a restore since then", add("--from-data DIR"))));
         }
         if let Some((image, data)) = self.image.zip(self.data_version).filter(|(image, data)| image.line() < data.line()) {
             let line = format!("{}.{}", data.major, data.minor);
             return Err(refuse(Code::ImageOlderThanData, format!("etcd {image} cannot start from the data of etcd {line}"))
-                .hint(format!(
+                .hint(message!(
                     "otherwise {}: `crictl images` shows this node's image of etcd {line}",
                     add("--image IMAGE")
                 )));
@@ -169,7 +167,10 @@ pub(crate) fn refuse_other_data_dir(starter: &Path, data_dir: &Path) -> Failure 
     let text = format!("{} does not start etcd from {}, and runner keeps that file", starter.display(), data_dir.display());
     Failure::refusal(Code::StarterHasOtherData, text)
         .hint("if a disk is not mounted, mount it")
-        .hint(format!("if that file names the current data, run {} with that directory", runner!("start --from-data DIR")))
+        .hint(message!(
+            "if that file names the current data, run {} with that directory",
+            runner!(Start, "--from-data", "DIR")
+        ))
         .hint("if a snapshot was restored into that directory, add --restored")
         .hint("if the file is wrong, correct it")
 }
@@ -177,16 +178,18 @@ pub(crate) fn refuse_other_data_dir(starter: &Path, data_dir: &Path) -> Failure 
 /// Warns if a command ends while nothing would start its member at a boot.
 pub(crate) fn warn_if_still_lost(installation: Option<&Installation>, host: &dyn Host) {
     if let Some(path) = installation.and_then(Installation::find_missing_starter) {
-        host.warn(&format!(
+        host.warn(&message!(
             "{} is missing, so this member may not start after a reboot; put your copy back, or run {} when its etcd has ended",
             path.display(),
-            runner!("start")
+            runner!(Start)
         ));
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -208,7 +211,7 @@ mod tests {
             NewStarter { has_untried_flags: true, ..sound.clone() }.judge(Caller::Join),
             Err(refuse_other_data_dir(&sound.path, "/data".as_ref())),
         ];
-        let words = verdicts.map(|verdict| verdict.unwrap_or_else(|refusal| refusal.to_string()));
+        let words = verdicts.map(|verdict| verdict.unwrap_or_else(|refusal| refusal.plain()));
         insta::assert_snapshot!(words.join("\n\n"), @r"
         /etcd.yaml is missing; a new one starts etcd 3.6.5 from /data, and lacks any edits of the lost file
 

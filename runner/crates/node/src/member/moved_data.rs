@@ -35,7 +35,7 @@ fn check_copy_is_current(name: &str, original: &Path, copy: &Path, host: &dyn Ho
         Some((original_index, copy_index)) if original_index > copy_index => return Err(refuse_copy(name, original, copy)),
         Some(_) => {}
         // A refusal would also stop `leave` and `recover`, which are the ways out of a damaged database.
-        None => host.warn(&format!(
+        None => host.warn(format!(
             "not checked whether {} has newer data than {}, because one of the databases is unreadable",
             original.display(),
             copy.display()
@@ -62,12 +62,14 @@ fn read_index(data_dir: &Path) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
     fn the_words_are_pinned() {
         let failure = refuse_copy("m1", "/old".as_ref(), "/new".as_ref());
-        insta::assert_snapshot!(format!("{}\n{}", failure.message, failure.hints.join("\n")), @r"
+        insta::assert_snapshot!(format!("{}\n{}", failure.message.plain(), failure.hints.plain().join("\n")), @r"
         the unit of m1 starts etcd from /new, but /old has entries that it lacks
         if /new is a restore that shall count, move /old aside once no etcd uses it
         if /new is a copy that etcd has never run on, set the unit's --data-dir back to /old, and run `systemctl daemon-reload`

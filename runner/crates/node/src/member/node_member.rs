@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::make_entry;
 use runner_core::pipeline::{Failure, Identity, JournalState, RunPlan};
-use runner_core::runner;
 use runner_core::text::quote_for_shell;
+use runner_core::{message, runner};
 use runner_database::contents;
 use runner_launch::foreign::Described;
 use runner_launch::recovery::Staging;
@@ -256,7 +256,7 @@ impl NodeMember {
             .hint("if runner has set up this member, pass the --state-dir that it has used");
         // In the journals of earlier releases, a first member looks like one that was taken over.
         if !self.config.is_adopted {
-            failure.hints.push(format!("if {} has set up this member, repeat that command", runner!("init").mentioned()));
+            failure.hints.push(message!("if {} has set up this member, repeat that command", runner!(Init).mentioned()));
         }
         failure
     }
@@ -268,14 +268,14 @@ impl NodeMember {
         match action {
             Action::Start => failure.hint("it needs no start; after it has stopped, start it as you did before"),
             Action::Leave => failure
-                .hint(format!("if the cluster that counts still lists it, run {}", runner!("remove {argument}")))
+                .hint(message!("if the cluster that counts still lists it, run {}", runner!(Remove, argument)))
                 .hint(format!("once that cluster does not list it, {MANUAL_STEPS}")),
             Action::Recover => failure
                 .hint("if you have moved etcd.yaml out of the manifests directory, put it back: runner stops the pod itself")
-                .hint(format!(
+                .hint(message!(
                     "otherwise save its data with {}, and stop it permanently; then give it an enabled unit that runs etcd itself, with \
                      the same options and --data-dir={}, and run the same command again",
-                    runner!("snapshot --without-quorum FILE"),
+                    runner!(Snapshot, "--without-quorum", "FILE"),
                     quote_for_shell(&self.data_dir().unwrap_or_default().to_string_lossy())
                 )),
         }

@@ -6,7 +6,7 @@ use futures::future::join_all;
 use runner_core::cluster::{Class, Member, MemberId, MemberList};
 use runner_core::diagnosis::{Command, Encounter, Holdings, Known, Lineage, MemberLog, RecoveryClient, Verdict, decide};
 use runner_core::pipeline::{Failure, JournalState, Outcome};
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_kubernetes::{KubernetesSettings, client};
 use runner_recovery::{Recovery, read_holdings};
 
@@ -100,8 +100,8 @@ impl Local {
         evidence.warnings.iter().for_each(|warning| host.warn(warning));
         match member.identity {
             _ if has_journal => {}
-            Some(_) => host.say_cleaned(&format!("asking the cluster of this node's member {}", member.label())),
-            None => host.say_cleaned(&format!("this node's member {} has no data that names its cluster", member.label())),
+            Some(_) => host.say_cleaned(format!("asking the cluster of this node's member {}", member.label())),
+            None => host.say_cleaned(format!("this node's member {} has no data that names its cluster", member.label())),
         }
         Ok(Self { members: vec![member.clone()], own: Some(member).filter(|member| member.identity.is_some()) })
     }
@@ -201,7 +201,7 @@ impl NodeMember {
         if let Some((verb, url)) = parted {
             let text = format!("{doing}: a recovery {verb} it from the cluster at {url}");
             return Err(Failure::new(Outcome::Unreachable, text)
-                .hint(format!("{} compares this node's data with that cluster's", runner!("status")))
+                .hint(message!("{} compares this node's data with that cluster's", runner!(Status)))
                 .hint("to work on that cluster, pass its --endpoints"));
         }
         let problem = match errors.iter().min_by_key(|error| error.class() != Class::Fatal) {

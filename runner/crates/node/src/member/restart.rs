@@ -1,8 +1,9 @@
 //! The check before every start from a member's data: the start must make no second cluster, and bring no outdated data back.
 
+use runner_core::code::Code;
+use runner_core::message::Message;
 use runner_core::pipeline::{DataDir, Failure, Identity, JournalState, Launcher, Running};
-use runner_core::refusal::Code;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_database::contents;
 use runner_launch::recovery::Staging;
 use runner_recovery::{Recovery, StoredMember};
@@ -21,7 +22,7 @@ impl NodeMember {
         caller: Caller,
         ignored: &[String],
         host: &dyn Host,
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<Vec<Message>, Failure> {
         if let Some(refusal) = self.find_fence() {
             // The cluster that has removed the member gives better advice.
             self.check_neighbours(launcher, ignored, host).await?;
@@ -39,13 +40,13 @@ impl NodeMember {
         {
             return Err(refuse_other_data_dir(&starter, &launcher.data_dir_path()));
         }
-        let mut warnings = Vec::from_iter(self.check_restore_has_new_ids()?);
+        let mut warnings = Vec::from_iter(self.check_restore_has_new_ids()?.map(Message::from));
         // The neighbours come first, because the next check suggests to put a file back, and that would start the member.
         warnings.extend(
             self.check_neighbours(launcher, ignored, host).await.map_err(|refusal| self.remember_recovery(refusal))?,
         );
         if let Some(identity) = self.read_own_identity(launcher).await {
-            warnings.extend(self.check_lost_starter(launcher, caller, identity, host).await?);
+            warnings.extend(self.check_lost_starter(launcher, caller, identity, host).await?.map(Message::from));
         }
         Ok(warnings)
     }
@@ -84,19 +85,19 @@ impl NodeMember {
         launcher: &dyn Launcher,
         ignored: &[String],
         host: &dyn Host,
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<Vec<Message>, Failure> {
         let Some(identity) = self.read_own_identity(launcher).await else { return Ok(Vec::new()) };
         let (plan, installation) = (&self.plan, self.installation());
         let staging = installation.as_ref().map(Staging::of);
         let is_joining = self.find_unfinished_join().is_some();
 
-        let mut warnings = Vec::new();
+        let mut warnings: Vec<Message> = Vec::new();
         let mut members = read_members_in(&launcher.data_dir_path());
         if members.iter().all(|member| member.id != identity.member_id) {
             members = self.runs.first().and_then(|run| run.members.clone()).unwrap_or_default().members;
             // The database of a joining member does not list it until it has caught up.
             if !is_joining {
-                warnings.push(format!(
+                warnings.push(message!(
                     "not checked whether the cluster was recovered without {}: cannot read its members from {}",
                     plan.name,
                     launcher.data_dir_name()
@@ -124,8 +125,10 @@ impl NodeMember {
         }
         warnings.extend(stored.check_start(&*cluster, ignored).await.map_err(|mut refusal| {
             if is_joining {
-                let hint =
-                    format!("before you clean this node, close its unfinished join with {}", runner!("rollback --abandon"));
+                let hint = message!(
+                    "before you clean this node, close its unfinished join with {}",
+                    runner!(Rollback, "--abandon")
+                );
                 refusal.hints.insert(0, hint);
             }
             refusal
@@ -155,22 +158,23 @@ fn refuse_repeated_ids(name: &str, cluster_id: u64) -> Failure {
     );
     Failure::refusal(Code::RestoreRepeatsIds, text)
         .hint("first move the restored data aside, because a boot would start it")
-        .hint(format!(
+        .hint(message!(
             "if another node still has its data, you need no snapshot: follow {} on that node",
-            runner!("status").elsewhere()
+            runner!(Status).elsewhere()
         ))
-        .hint(format!(
+        .hint(message!(
             "only to take the whole cluster back and lose its later writes: stop etcd on all of its nodes, and run {} on \
              one of them",
-            runner!("recover --snapshot FILE")
+            runner!(Recover, "--snapshot", "FILE")
         ))
 }
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     #[test]
     fn the_words_are_pinned() {
-        insta::assert_snapshot!(super::refuse_repeated_ids("m0", 0xc1), @r"
+        insta::assert_snapshot!(super::refuse_repeated_ids("m0", 0xc1).plain(), @r"
         m0 was not started: the restored data has the id c1 of this node's earlier cluster, whose members could overwrite it [restore-repeats-ids]
         hint: first move the restored data aside, because a boot would start it
         hint: if another node still has its data, you need no snapshot: follow `runner status` on that node

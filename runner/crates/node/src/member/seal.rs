@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use runner_core::code::Code;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::Code;
 use runner_launch::foreign::{Rival, find_founders, find_founding_drop_ins, find_rivals};
 use runner_launch::{describe_seal, is_sealed};
 use runner_policy::defaults::Defaults;
@@ -79,12 +79,14 @@ fn refuse_external(data_dir: &Path) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
     fn the_words_are_pinned() {
         let [read, unread] = [true, false].map(|is_read| refuse_starter("/FILE".as_ref(), is_read, "REMOVAL", "HARM"));
-        insta::assert_snapshot!(format!("{read}\n\n{unread}\n\n{}", refuse_external("/my data".as_ref())), @r"
+        insta::assert_snapshot!([read, unread, refuse_external("/my data".as_ref())].map(|refusal| refusal.plain()).join("\n\n"), @r"
         /FILE could HARM [old-starter-remains]
         hint: run `REMOVAL`, and then the same command again
 

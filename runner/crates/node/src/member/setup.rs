@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use runner_core::cluster::Member;
+use runner_core::message::Message;
 use runner_core::pipeline::{DataDir, Failure, Journal, JournalState, RunPlan};
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_launch::MemberConfig;
 use runner_tls::ClientTls;
 use tempfile::TempDir;
@@ -97,11 +98,11 @@ impl MemberSetup {
             let name = &plan.name;
             let text = format!("{} belongs to the unfinished join of {name} on this node", data_dir.display());
             return Err(Failure::bad_input(text).hint(match seen.busy {
-                true => "wait until that join has ended, or choose another --data-dir".to_owned(),
-                false => format!(
+                true => Message::from("wait until that join has ended, or choose another --data-dir"),
+                false => message!(
                     "undo that join with {}, or go on with {}",
-                    runner!("rollback --name {name}"),
-                    runner!("resume --name {name}")
+                    runner!(Rollback, "--name", name),
+                    runner!(Resume, "--name", name)
                 ),
             }));
         }

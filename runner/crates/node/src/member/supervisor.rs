@@ -3,9 +3,11 @@
 
 use std::path::{Path, PathBuf};
 
+use runner_core::code::Code;
 use runner_core::diagnosis::Cause;
+use runner_core::message::Verb;
 use runner_core::pipeline::Failure;
-use runner_core::runner;
+use runner_core::{message, runner};
 
 /// Where both keep etcd's data and its file `config`, below their own folder.
 const DATA_SUFFIX: &str = "server/db/etcd";
@@ -55,13 +57,13 @@ impl Supervisor {
     }
 
     /// Returns the supervisor's command in place of a subcommand of runner that does not work on its nodes.
-    pub fn translate(self, subcommand: &str) -> Option<String> {
+    pub fn translate(self, verb: Verb) -> Option<String> {
         let Self { program, unit, retire } = self;
-        Some(match subcommand {
-            "start" => format!("systemctl start {unit}"),
-            "recover" => format!("systemctl stop {unit} && {program} server --cluster-reset"),
-            "leave" => retire.to_owned(),
-            "join" | "replace" => format!("{program} server --server URL --token TOKEN"),
+        Some(match verb {
+            Verb::Start => format!("systemctl start {unit}"),
+            Verb::Recover => format!("systemctl stop {unit} && {program} server --cluster-reset"),
+            Verb::Leave => retire.to_owned(),
+            Verb::Join | Verb::Replace => format!("{program} server --server URL --token TOKEN"),
             _ => return None,
         })
     }
@@ -69,15 +71,15 @@ impl Supervisor {
     /// Adds the steps that the supervisor's commands leave to the operator, and that runner's own would have made.
     pub fn amend(self, cause: &mut Cause) {
         let Self { program, unit, .. } = self;
-        let step = match (cause.code.as_str(), cause.member) {
-            ("quorum-lost", _) => format!("before that reset, stop {unit} on all servers; {}", self.describe_reset()),
-            ("second-cluster" | "former-member", _) => {
-                format!("before such a server joins again, {REJOIN_STEPS}; its writes are only in that directory")
+        let step = match (cause.code, cause.member) {
+            (Code::QuorumLost, _) => message!("before that reset, stop {unit} on all servers; {}", self.describe_reset()),
+            (Code::SecondCluster | Code::FormerMember, _) => {
+                message!("before such a server joins again, {REJOIN_STEPS}; its writes are only in that directory")
             }
-            ("voter-stalled", Some(id)) => format!("once the new server votes, run {}", runner!("remove {id}")),
-            ("certificate-expired" | "certificate-expires-soon", Some(_)) => {
+            (Code::VoterStalled, Some(id)) => message!("once the new server votes, run {}", runner!(Remove, id)),
+            (Code::CertificateExpired | Code::CertificateExpiresSoon, Some(_)) => {
                 cause.next_steps.clear();
-                format!(
+                message!(
                     "run `systemctl restart {unit}` on its node: {program} renews certificates near their end when it starts"
                 )
             }
@@ -107,7 +109,7 @@ impl Supervisor {
                 ))
                 .hint(self.describe_reset()),
             Action::Leave => failure
-                .hint(format!("run {}, which asks the policy and proves the quorum", runner!("remove {member}")))
+                .hint(message!("run {}, which asks the policy and proves the quorum", runner!(Remove, member)))
                 .hint(format!("after the removal, run `{retire}` here, and `kubectl delete node NODE` with this node's name")),
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::connection::etcd_user::{PASSWORD, USER};
-use crate::connection::urls::endpoint;
+use crate::connection::urls::parse_endpoint;
 use runner_config::clusters::{ClusterEntry, ClusterList};
 use runner_core::pipeline::Failure;
 use runner_policy::defaults::Defaults;
@@ -29,11 +29,11 @@ pub fn read_entries(file: &Path, cluster: &ClusterRequest, defaults: &Defaults) 
         let name = &entry.name.0;
         let mistake = |key, what: String| Failure::bad_input(list.diagnostic(i, key, what));
         let placed = |key, mut failure: Failure| {
-            failure.message = list.diagnostic(i, key, failure.message.trim_start_matches("--endpoints: ")).to_string();
+            failure.message = list.diagnostic(i, key, failure.message.quote()).to_string().into();
             failure
         };
         for url in &entry.endpoints {
-            let url = endpoint(url, insecure).map_err(|failure| placed("endpoints", failure))?;
+            let url = parse_endpoint(url, insecure).map_err(|failure| placed("endpoints", failure))?;
             if let Some(other) = urls.insert(url.clone(), name).filter(|other| *other != name) {
                 return Err(mistake("endpoints", format!("{url} is already an endpoint of {other}")));
             }

@@ -168,7 +168,7 @@ impl JoinRequest {
         let mut node = self.prepare_without_member(planned.name, &defaults, host).await?;
         (node.plan.peer_urls, node.plan.client_urls) = (planned.peer_urls, planned.client_urls);
         let name = &node.plan.name;
-        host.say(&format!("not checked: the disk, ports, certificates, etcd version and policy file of {name}"));
+        host.say(format!("not checked: the disk, ports, certificates, etcd version and policy file of {name}"));
         Ok(node)
     }
 

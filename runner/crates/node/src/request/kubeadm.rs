@@ -8,8 +8,9 @@ use crate::kubeadm_config_map;
 use crate::kubeadm_config_map::CONFIG_MAP;
 use parking_lot::Mutex;
 use runner_config::kubeadm::{Documents, NodeDocument, NodeFile, NodeKind, Notice};
+use runner_core::message::Message;
 use runner_core::pipeline::Failure;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_kubernetes::Api;
 use runner_launch::etcd_file_hint;
 use runner_policy::defaults::Defaults;
@@ -41,7 +42,7 @@ impl KubeadmRequest {
         let Some(file) = &self.config else { return Ok(None) };
         let read = NodeFile::read(&absolute(file.clone()), kind, self.lenient_config).map_err(|diagnostic| {
             let mut failure = Failure::bad_input(diagnostic);
-            failure.hints.extend(etcd_file_hint(file).map(str::to_owned));
+            failure.hints.extend(etcd_file_hint(file).map(Message::from));
             failure
         })?;
         if let Some(node) = &read.documents.node {
@@ -82,8 +83,8 @@ impl KubeadmRequest {
 
         let mut told = self.told.lock();
         for notice in documents.notices.iter().filter(|notice| !told.contains(notice)) {
-            host.warn(&notice.to_string());
-            notice.hints.iter().for_each(|hint| host.say(&format!("hint: {hint}")));
+            host.warn(notice.to_string());
+            notice.hints.iter().for_each(|hint| host.say(&message!("hint: {}", hint)));
         }
         told.clone_from(&documents.notices);
         Ok(layered(&defaults, &documents))
@@ -136,16 +137,16 @@ fn fits(node: &NodeDocument, kind: NodeKind, path: &Path) -> Result<(), Failure>
             return Err(Failure::bad_input(format!(
                 "{location}: an InitConfiguration starts a new cluster, but this node joins an existing one"
             ))
-            .hint(format!(
+            .hint(message!(
                 "write a JoinConfiguration with `controlPlane`; only to start a new cluster, use {}",
-                runner!("init")
+                runner!(Init)
             )));
         }
         (NodeKind::Join, NodeKind::Init) => {
             return Err(Failure::bad_input(format!(
                 "{location}: a JoinConfiguration joins an existing cluster, but this node starts a new one"
             ))
-            .hint(format!("write an InitConfiguration, or join with {}", runner!("join"))));
+            .hint(message!("write an InitConfiguration, or join with {}", runner!(Join))));
         }
         _ => {}
     }
@@ -157,6 +158,7 @@ fn fits(node: &NodeDocument, kind: NodeKind, path: &Path) -> Result<(), Failure>
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     use std::collections::BTreeMap;
     use std::time::Duration;
 
@@ -218,10 +220,10 @@ etcd:
     fn a_document_for_another_command_is_refused() {
         let said =
             |text: &str, kind| fits(&documents(text).node.unwrap(), kind, Path::new("k.yaml")).unwrap_err().problem.message;
-        insta::assert_snapshot!(said(FILE, NodeKind::Init), @"k.yaml:1:1: a JoinConfiguration joins an existing cluster, but this node starts a new one");
+        insta::assert_snapshot!(said(FILE, NodeKind::Init).plain(), @"k.yaml:1:1: a JoinConfiguration joins an existing cluster, but this node starts a new one");
         let init = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: InitConfiguration\n";
-        insta::assert_snapshot!(said(init, NodeKind::Join), @"k.yaml:1:1: an InitConfiguration starts a new cluster, but this node joins an existing one");
+        insta::assert_snapshot!(said(init, NodeKind::Join).plain(), @"k.yaml:1:1: an InitConfiguration starts a new cluster, but this node joins an existing one");
         let worker = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: JoinConfiguration\n";
-        insta::assert_snapshot!(said(worker, NodeKind::Join), @"k.yaml:1:1: this JoinConfiguration has no `controlPlane` section, so it is for a worker, which has no etcd member");
+        insta::assert_snapshot!(said(worker, NodeKind::Join).plain(), @"k.yaml:1:1: this JoinConfiguration has no `controlPlane` section, so it is for a worker, which has no etcd member");
     }
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::member::default_launcher;
 use crate::member::launcher::ChosenLauncher;
 use crate::state::MemberState;
+use runner_core::code::Code;
 use runner_core::pipeline::{Failure, Finding};
 use runner_core::terms::LauncherKind;
 use runner_launch::kubeadm::DefaultAddress;
@@ -145,7 +146,7 @@ impl LauncherRequest {
 fn link(data_dir: &Path) -> Option<Finding> {
     let target = resolved(data_dir);
     let message = format!("etcd's data directory {} is a link to {}", data_dir.display(), target.display());
-    (target != data_dir && data_dir.is_symlink()).then(|| Finding::info("data-dir-is-a-link", message))
+    (target != data_dir && data_dir.is_symlink()).then(|| Finding::info(Code::DataDirIsALink, message))
 }
 
 #[cfg(test)]
@@ -157,11 +158,11 @@ mod tests {
         let args = LauncherRequest { image: Some("etcd:3.6.5-0".into()), ..LauncherRequest::default() };
         assert_eq!(
             args.refuse_strangers(LauncherKind::Process).unwrap_err().problem.message,
-            "--image works only with --launcher static-pod"
+            "--image works only with --launcher static-pod".into()
         );
         assert!(args.refuse_strangers(LauncherKind::StaticPod).is_ok());
         let args = LauncherRequest { etcd_version: Some("3.6.5".into()), ..LauncherRequest::default() };
         let said = args.refuse_strangers(LauncherKind::Process).unwrap_err().problem.message;
-        assert_eq!(said, "--etcd-version works only with --launcher static-pod or --launcher external");
+        assert_eq!(said, "--etcd-version works only with --launcher static-pod or --launcher external".into());
     }
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use crate::connection::urls::check_url;
 use crate::member::planned::Planned;
+use runner_core::code::Code;
 use runner_core::pipeline::{Failure, Finding, MemberSpec};
 use runner_core::url::host;
 use runner_launch::kubeadm::DefaultAddress;
@@ -166,7 +167,7 @@ impl MemberSettings {
         };
         let mut add = |args, origin| config.add_args(&member, args, origin).map_err(Failure::bad_input);
         let ignored = [add(&self.shared_args, ArgOrigin::Cluster)?, add(&self.own_args, ArgOrigin::Node)?].concat();
-        let finding = |message| Finding::info("etcd-argument-ignored", message);
+        let finding = |message| Finding::info(Code::EtcdArgumentIgnored, message);
         Ok(ignored.into_iter().map(finding).collect())
     }
 
@@ -239,6 +240,8 @@ fn hostname() -> Result<String, Failure> {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -253,6 +256,6 @@ mod tests {
     fn a_programs_name_is_looked_up_and_a_path_is_taken() {
         assert_eq!(located(Path::new("/opt/bin/etcd")).unwrap(), PathBuf::from("/opt/bin/etcd"));
         assert!(located(Path::new("sh")).unwrap().is_absolute());
-        insta::assert_snapshot!(located(Path::new("no-such-program")).unwrap_err().message, @"there is no no-such-program on the PATH");
+        insta::assert_snapshot!(located(Path::new("no-such-program")).unwrap_err().message.plain(), @"there is no no-such-program on the PATH");
     }
 }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use runner_core::event::{Event, EventSink};
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Finding, RunPlan, Services};
 use runner_core::workflow::Workflow;
 use runner_host::Recorder;
@@ -37,7 +38,7 @@ pub struct RunOrder<'a> {
 pub(super) struct Observers<'a> {
     pub(super) report: &'a Arc<dyn RunReport>,
     /// The report's own sink, or one that has further readers.
-    pub(super) sink: Arc<dyn EventSink>,
+    pub(super) sink: Arc<dyn EventSink<Message>>,
     pub(super) recorder: Option<Arc<dyn Recorder>>,
 }
 
@@ -98,13 +99,12 @@ impl<'a> RunOrder<'a> {
             endpoint: settings.endpoint_check.clone(),
             successor: node_proof.map(|proof| proof.open(&plan.run)),
         };
-        let for_notifiers = Arc::clone(report);
         Ok(Services {
             backups: open_backups(&settings.policy.backups, &client.etcd),
             lock: host.get_backend().create_lock(&client, self.describe_holder(workflow)),
             cluster: client.cluster,
             policy: Arc::new(policy),
-            complete_event: Arc::new(move |event| for_notifiers.complete_for_outside(event)),
+            outside_renderer: report.get_outside_renderer(),
             first_seen_file: Some(self.state.locate_first_seen()),
             shown_warnings: report.get_warning_count(),
             platform: Some(Arc::new(platform)),

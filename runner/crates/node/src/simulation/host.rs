@@ -9,7 +9,9 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 use runner_core::Problem;
 use runner_core::cluster::oracle::Forecast;
-use runner_core::event::{Event, EventSink, NullSink};
+use runner_core::event::{EventSink, NullSink};
+use runner_core::message::testing::WithoutFlags;
+use runner_core::message::{Message, Renderer};
 use runner_core::pipeline::{Failure, Finding, Interrupt, JoinLock, Launcher, Outcome};
 use runner_core::run_log::RunLog;
 use runner_host::{CallRecord, Recorder};
@@ -23,7 +25,7 @@ use tokio::time::Instant;
 
 use crate::connection::client::{Client, ClientSettings};
 use crate::connection::trust::Trust;
-use crate::host::{Announcer, Backend, Host, Interruptible, LockHolder, Operator, RunOutline, RunReport, Signals};
+use crate::host::{Announcer, Backend, Host, Interruptible, LockHolder, Operator, RunOutline, RunReport, Signals, Tone};
 use crate::member::installer::Installer;
 use crate::member::launcher::ChosenLauncher;
 use crate::state::MemberState;
@@ -124,11 +126,7 @@ impl Host for TestHost {
         self
     }
 
-    fn say(&self, _text: &str) {}
-
-    fn say_cleaned(&self, _text: &str) {}
-
-    fn warn(&self, _text: &str) {}
+    fn show(&self, _tone: Tone, _message: Message) {}
 
     fn report_findings(&self, _findings: &[Finding]) {}
 
@@ -138,7 +136,7 @@ impl Host for TestHost {
 
     fn report_forecast(&self, _forecast: Forecast) {}
 
-    fn report_result(&self, _outcome: Outcome, _message: String, _is_changed: bool) {}
+    fn report_result(&self, _outcome: Outcome, _message: Message, _is_changed: bool) {}
 
     fn note_installer(&self, _installer: Installer) {}
 
@@ -148,12 +146,12 @@ impl Host for TestHost {
         Box::new(drop)
     }
 
-    fn complete(&self, text: &str) -> String {
-        text.to_owned()
+    fn get_renderer(&self) -> &dyn Renderer {
+        &WithoutFlags
     }
 
-    fn complete_problem(&self, problem: &Problem) -> Problem {
-        problem.clone()
+    fn get_outside_renderer(&self) -> Arc<dyn Renderer> {
+        Arc::new(WithoutFlags)
     }
 
     fn keep_record(&self, _state: &MemberState, _log: &RunLog) {}
@@ -180,16 +178,16 @@ impl WatchReport for TestHost {
 }
 
 impl RunReport for SilentReport {
-    fn get_sink(&self) -> Arc<dyn EventSink> {
+    fn get_sink(&self) -> Arc<dyn EventSink<Message>> {
         Arc::new(NullSink)
     }
 
-    fn add_outside_reader(&self, reader: Arc<dyn EventSink>) -> Arc<dyn EventSink> {
-        reader
+    fn add_outside_reader(&self, _reader: Arc<dyn EventSink>) -> Arc<dyn EventSink<Message>> {
+        self.get_sink()
     }
 
-    fn complete_for_outside(&self, event: Event) -> Event {
-        event
+    fn get_outside_renderer(&self) -> Arc<dyn Renderer> {
+        Arc::new(WithoutFlags)
     }
 
     fn get_warning_count(&self) -> Arc<AtomicUsize> {

@@ -4,9 +4,8 @@ use std::fs::{DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use runner_core::pipeline::journal_failure;
-use runner_core::pipeline::{Beginning, Failure, Journal, JournalError, Peeked};
-use runner_core::runner;
+use runner_core::pipeline::{Beginning, Failure, Journal, JournalError, Peeked, journal_failure};
+use runner_core::{message, runner};
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_recovery::Recovery;
@@ -95,7 +94,7 @@ impl StateDir {
             }
             (None, []) if !self.former_members().is_empty() => {
                 Err(Failure::bad_input("this node's member has left its cluster")
-                    .hint(format!("add the node again with the tool that has set it up, or with {}", runner!("join"))))
+                    .hint(message!("add the node again with the tool that has set it up, or with {}", runner!(Join))))
             }
             (Some(name), _) => Err(Failure::bad_input(format!("there is no run of {name} in {folder}"))),
             (None, [name]) => Ok(name.clone()),
@@ -205,7 +204,7 @@ impl MemberState {
         };
         let text = format!("an unfinished join has added this node's member at {}", plan.peer_urls.join(", "));
         Err(Failure::bad_input(text)
-            .hint(format!("repeat the command with that address; to change the address, first run {}", runner!("rollback"))))
+            .hint(message!("repeat the command with that address; to change the address, first run {}", runner!(Rollback))))
     }
 
     /// Fails if a recovery is unfinished: the member may be stopped on purpose, with its data on the move.
@@ -260,7 +259,7 @@ impl MemberState {
         let Some(Beginning { plan, .. }) = &state.begun else { return Ok(journal) };
         if state.unfinished() {
             return Err(Failure::bad_input(format!("an earlier join of {} is unfinished ({})", plan.name, path.display()))
-                .hint(format!("continue it with {}, or undo it with {}", runner!("resume"), runner!("rollback"))));
+                .hint(message!("continue it with {}, or undo it with {}", runner!(Resume), runner!(Rollback))));
         }
         let kept = self.folder.join(format!("journal-{}", plan.run));
         std::fs::rename(&path, &kept).map_err(|e| Failure::bad_input(format!("cannot rename {}: {e}", path.display())))?;

@@ -1,8 +1,9 @@
 //! Finds the runs that wait for an operator.
 
 use runner_core::cluster::{MemberId, View};
+use runner_core::code::Code;
 use runner_core::pipeline::{Failure, Finding, JournalState};
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_recovery::Recovery;
 use serde::Serialize;
 
@@ -41,12 +42,12 @@ impl Run {
         if view.voters().count() == 2 {
             message.push_str("; with two voters, the cluster stops if either node is switched off");
         }
-        let remedy = format!(
+        let remedy = message!(
             "to go on, run {}, which removes {old} unless a requested pause is still to come; to take this node out instead, run {}",
-            runner!("resume"),
-            runner!("rollback")
+            runner!(Resume),
+            runner!(Rollback)
         );
-        Some(Finding::warning("replacement-unfinished", message).with_remedy(remedy))
+        Some(Finding::warning(Code::ReplacementUnfinished, message).with_remedy(remedy))
     }
 }
 

@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
+use runner_core::code::Code;
 use runner_core::pipeline::Finding;
-use runner_core::refusal::Code;
 
 const LIST_REMEDY: &str = "put the members that stay into --etcd-servers of each API server, and into etcd.external.endpoints \
     in the ConfigMap kubeadm-config";
@@ -47,13 +47,13 @@ pub(super) fn judge(
     if !stopping.is_empty() {
         let message = format!("the API server on {stopping} lists no other working member than {leaving}, and would stop");
         let remedy = format!("{LIST_REMEDY}; to let it stop, pass --ignore-api-endpoint");
-        findings.push(Finding::error(Code::ApiServerWouldStop.name(), message).with_remedy(remedy));
+        findings.push(Finding::error(Code::ApiServerWouldStop, message).with_remedy(remedy));
     } else if let Some(message) = explain_lost_endpoint(servers, endpoint, leaving, adds_api_server) {
-        findings.push(Finding::error(Code::ApiEndpointWouldStop.name(), message).with_remedy(ENDPOINT_REMEDY));
+        findings.push(Finding::error(Code::ApiEndpointWouldStop, message).with_remedy(ENDPOINT_REMEDY));
     }
     if !continuing.is_empty() {
         let message = format!("the API server on {continuing} lists {leaving}, and will have one member fewer");
-        findings.push(Finding::warning("api-server-lists-member", message).with_remedy(LIST_REMEDY));
+        findings.push(Finding::warning(Code::ApiServerListsMember, message).with_remedy(LIST_REMEDY));
     }
     findings
 }
@@ -103,21 +103,21 @@ mod tests {
         const BALANCER: u8 = 100;
         for (servers, endpoint, adds_api_server, expected) in [
             (&["bl", "o"][..], &[BALANCER][..], false, ""),
-            (&["bl", "o"], &[1], false, "api-endpoint-would-stop"),
-            (&["bl", "o"], &[1], true, "api-endpoint-would-stop"),
+            (&["bl", "o"], &[1], false, Code::ApiEndpointWouldStop.name()),
+            (&["bl", "o"], &[1], true, Code::ApiEndpointWouldStop.name()),
             (&["bl", "o"], &[1, 2], false, ""),
-            (&["bl", "", "o"], &[1, 2], false, "api-endpoint-would-stop"),
+            (&["bl", "", "o"], &[1, 2], false, Code::ApiEndpointWouldStop.name()),
             (&["bl", "", "o"], &[2], false, ""),
-            (&["bl", ""], &[BALANCER], false, "api-endpoint-would-stop"),
+            (&["bl", ""], &[BALANCER], false, Code::ApiEndpointWouldStop.name()),
             (&["bl"], &[BALANCER], true, ""),
-            (&["l", "o"], &[BALANCER], false, "api-server-would-stop"),
-            (&["blo", "lo"], &[1], false, "api-server-lists-member"),
+            (&["l", "o"], &[BALANCER], false, Code::ApiServerWouldStop.name()),
+            (&["blo", "lo"], &[1], false, Code::ApiServerListsMember.name()),
             (&["o"], &[1], false, ""),
         ] {
             let listed: Vec<_> = (1..).zip(servers).map(make_server).collect();
             let addresses = endpoint.iter().map(|number| [10, 0, 0, *number].into()).collect();
             let findings = judge(&listed, Some(&Endpoint { name: "api".to_owned(), addresses }), "m1", adds_api_server);
-            let codes: String = findings.into_iter().map(|finding| finding.code).collect();
+            let codes: String = findings.into_iter().map(|finding| finding.code.name()).collect();
             assert_eq!(codes, expected, "{servers:?} {endpoint:?}");
         }
     }

@@ -1,7 +1,7 @@
 //! Compares this node's static pods with those of an old node, before the join changes anything.
 
+use runner_core::code::Code;
 use runner_core::pipeline::Finding;
-use runner_core::refusal::Code;
 use runner_core::text::one_line;
 use runner_kubernetes::static_pods::{API_SERVER, ETCD, Flags};
 
@@ -31,7 +31,7 @@ pub fn compare(own: &OwnManifests, etcd_flags: Option<&Flags>, old: &OldNode, ig
             let message = format!("{} runs the static pod {}, and this node has no manifest for it", old.name, pod.name);
             let remedy =
                 format!("copy its manifest from /etc/kubernetes/manifests of {}, and adapt it to this node", old.name);
-            findings.push(Finding::warning("static-pod-missing", message).with_remedy(remedy));
+            findings.push(Finding::warning(Code::StaticPodMissing, message).with_remedy(remedy));
         }
     }
 
@@ -77,11 +77,11 @@ fn warn_of_flags<'a>(
     let mut findings = Vec::new();
     if !missing.is_empty() {
         let message = format!("{program} has flags on {old_node} that it lacks on this node: {}", missing.join(" "));
-        findings.push(Finding::warning(Code::FlagsMissing.name(), message).with_remedy(FLAGS_REMEDY));
+        findings.push(Finding::warning(Code::FlagsMissing, message).with_remedy(FLAGS_REMEDY));
     }
     if !different.is_empty() {
         let message = format!("the flags of {program} differ from those on {old_node}: {}", different.join("; "));
-        findings.push(Finding::warning("flags-differ", message).with_remedy(FLAGS_REMEDY));
+        findings.push(Finding::warning(Code::FlagsDiffer, message).with_remedy(FLAGS_REMEDY));
     }
     findings
 }
@@ -92,6 +92,7 @@ fn is_listed(list: &str, name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     use runner_kubernetes::static_pods::{StaticPod, parse_flags};
 
     use super::*;
@@ -117,7 +118,7 @@ mod tests {
 
         let findings = compare(&own, Some(&etcd), &old, &["waived".to_owned()]);
 
-        insta::assert_snapshot!(Vec::from_iter(findings.iter().map(|finding| finding.message.as_str())).join("\n"), @r"
+        insta::assert_snapshot!(Vec::from_iter(findings.iter().map(|finding| finding.message.plain())).join("\n"), @r"
         cp-1 runs the static pod kube-vip, and this node has no manifest for it
         the API server has flags on cp-1 that it lacks on this node: --profiling=false
         the flags of the API server differ from those on cp-1: --v is not set there, and 2 here

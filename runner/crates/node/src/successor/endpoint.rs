@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
 use runner_core::cluster::{Cluster as _, Member, MemberId, View};
+use runner_core::code::Code;
 use runner_core::pipeline::Finding;
-use runner_core::refusal::Code;
 use runner_core::url::host;
 use runner_etcd::EtcdCluster;
 use runner_kubernetes::static_pods::{API_SERVER, StaticPod};
@@ -74,7 +74,7 @@ impl EndpointCheck {
         let message = format!("cannot tell whether a Kubernetes API server needs {}: {reason}", leaving.label());
         let remedy = "pass a --kubeconfig that works; or, if every API server lists a member that stays in --etcd-servers, \
                       pass --ignore-api-endpoint or --kubernetes off";
-        vec![Finding::error(Code::ApiServersUnknown.name(), message).with_remedy(remedy)]
+        vec![Finding::error(Code::ApiServersUnknown, message).with_remedy(remedy)]
     }
 
     /// Returns the findings, or why they are not known.

@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use runner_config::document::MAX_SIZE;
+use runner_core::code::Code;
 use runner_core::pipeline::Finding;
 use runner_core::user_file;
 use runner_kubernetes::static_pods::{API_SERVER, ETCD, StaticPod};
@@ -86,7 +87,7 @@ impl OwnManifests {
                     true => "only the first node has that file: write admin.conf in the pod's manifest",
                     false => "copy it to this node, or correct the pod's manifest",
                 };
-                warnings.push(Finding::warning("static-pod-path-missing", message).with_remedy(remedy));
+                warnings.push(Finding::warning(Code::StaticPodPathMissing, message).with_remedy(remedy));
             }
         }
         warnings

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use runner_core::cluster::{Member, View};
+use runner_core::message::Message;
 use runner_core::pipeline::{Finding, Newcomer, Platform, SuccessorNode};
 use runner_etcd::EtcdCluster;
 
@@ -26,7 +27,7 @@ impl Platform for ControlPlane {
         }
     }
 
-    async fn objection(&self) -> Option<String> {
+    async fn objection(&self) -> Option<Message> {
         self.nodes.as_ref()?.objection().await
     }
 

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use jiff::SignedDuration;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Journal, Record, SuccessorNode};
-use runner_core::{Problem, clock, runner};
+use runner_core::{Problem, clock, message, runner};
 use runner_kubernetes::static_pods::{API_SERVER, StaticPod};
 use runner_kubernetes::{Api, ApiError, explain_unready_node};
 use runner_launch::KUBELET_CONFIG;
@@ -167,11 +168,11 @@ impl SuccessorNode for NodeProof {
         self.owed.terms.pauses
     }
 
-    fn advise_repetition(&self) -> String {
+    fn advise_repetition(&self) -> Message {
         match &self.owed.remaining_phases {
-            Some(_) => "repeat this command".to_owned(),
-            None if has_run_remaining_phases(&self.folder, &self.run) => format!("run {}", runner!("resume")),
-            None => format!("repeat your {} command", runner!("kubeadm-join").mentioned()),
+            Some(_) => "repeat this command".into(),
+            None if has_run_remaining_phases(&self.folder, &self.run) => message!("run {}", runner!(Resume)),
+            None => message!("repeat your {} command", runner!(KubeadmJoin).mentioned()),
         }
     }
 }

@@ -24,7 +24,7 @@ pub async fn run(folder: &StateDir, connection: Connection<'_>, host: &dyn Host)
         let mut watched: Vec<&NodeMember> = members.iter().filter(|member| member.supervisor().is_none()).collect();
         let labels: Vec<String> = watched.iter().map(|member| member.label()).collect();
         for label in labels.iter().filter(|label| !said.contains(*label)) {
-            host.say(&format!("watching {label}"));
+            host.say(format!("watching {label}"));
         }
         said = labels;
 
@@ -48,7 +48,7 @@ async fn check(member: &NodeMember, host: &dyn Host) -> bool {
     match installation.update_tombstone().await {
         Ok(false) => true,
         Ok(true) => {
-            host.say(&format!("fenced {}: a cluster has removed it", member.label()));
+            host.say(format!("fenced {}: a cluster has removed it", member.label()));
             true
         }
         Err(problem) => {

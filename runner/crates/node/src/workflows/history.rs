@@ -7,7 +7,7 @@ use runner_core::cluster::{Cluster, MemberId, View};
 use runner_core::diagnosis::{Known, RecoveryClient, diagnose};
 use runner_core::history::{ClusterHistory, HistoryReport};
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_database::stored;
 use runner_recovery::Snapshot;
 
@@ -30,7 +30,7 @@ pub async fn read_cluster(client: &dyn RecoveryClient, known: &Known) -> Result<
         .filter(|_| !known.endpoints.is_empty())
         .map_or_else(|| "no voter answers".to_owned(), |error| error.to_string());
     Err(Failure::new(Outcome::Unreachable, format!("{doing}: {why}"))
-        .hint(format!("{} says what is wrong", runner!("status")))
+        .hint(message!("{} says what is wrong", runner!(Status)))
         .hint("--snapshot reads the history from a snapshot, or from member/snap/db in a stopped member's data directory"))
 }
 
@@ -46,7 +46,7 @@ pub async fn check_was_member(cluster: &dyn Cluster, view: &View, who: &str) -> 
     let members: Vec<_> = view.members.iter().map(|seen| seen.member.label()).collect();
     Err(Failure::bad_input(format!("{who} is no member, and the history knows no former member of that name"))
         .hint(format!("the members are {}", members.join(", ")))
-        .hint(format!("to add this node without replacing a member, use {}", runner!("join").mentioned())))
+        .hint(message!("to add this node without replacing a member, use {}", runner!(Join).mentioned())))
 }
 
 /// Also reads a stopped member's own database.

@@ -3,21 +3,20 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use runner_core::Problem;
 use runner_core::close::record_founding;
-use runner_core::cluster::remedy::{Only, Remedy};
+use runner_core::cluster::remedy::Remedy;
 use runner_core::cluster::{MemberId, MemberList, Version};
-use runner_core::human;
+use runner_core::message::Only;
 use runner_core::pipeline::adoption::incomplete;
 use runner_core::pipeline::{
     DataDir, Discard, Failure, Guarded, Identity, JournalState, Launcher, MemberSpec, Outcome, RunLimits, RunPlan, Running,
     Severity, Started,
 };
 use runner_core::run_log::RunLog;
-use runner_core::runner;
 use runner_core::serving::{AtRefusal, wait_until_serving};
 use runner_core::terms::{RunKind, Step};
 use runner_core::text::{get_authority, quote_for_shell};
+use runner_core::{Problem, human, message, runner};
 use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
 use runner_policy::paths::absolute;
 use runner_tls::pki::Pki;
@@ -61,10 +60,10 @@ pub struct Founding<'a> {
 pub fn refuse_unfinished(state: &MemberState, planned: &Planned) -> Result<(), Failure> {
     state.refuse_during_recovery()?;
     if state.peek()?.is_some_and(|seen| seen.state.unfinished()) {
-        return Err(Failure::bad_input(format!("a join of {} is unfinished on this node", planned.name)).hint(format!(
+        return Err(Failure::bad_input(format!("a join of {} is unfinished on this node", planned.name)).hint(message!(
             "continue it with {}, or undo it with {}",
-            runner!("resume"),
-            runner!("rollback")
+            runner!(Resume),
+            runner!(Rollback)
         )));
     }
     Ok(())
@@ -104,7 +103,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             data_dir.display()
         );
         return Err(Failure::bad_input(text)
-            .hint(format!("to add this node to a cluster, run {}", runner!("join")))
+            .hint(message!("to add this node to a cluster, run {}", runner!(Join)))
             .hint("only for a new cluster with other clients: pass another --data-dir"));
     }
     if let DataDir::Incomplete { what, owner } = &before {
@@ -121,8 +120,9 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
         }
         let path = launcher.data_dir_name();
         let aside = Remedy::move_aside(&path, Only::NotInUse);
-        return Err(Failure::bad_input(format!("{path} holds {what}")).hint(format!(
-            "pass another --data-dir; or first disable any unit or manifest that starts an etcd there, and then, {aside}"
+        return Err(Failure::bad_input(format!("{path} holds {what}")).hint(message!(
+            "pass another --data-dir; or first disable any unit or manifest that starts an etcd there, and then, {}",
+            aside
         )));
     }
     launcher.preflight().await.map_err(|e| e.into_failure(Outcome::BadInput))?;
@@ -141,7 +141,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             if finding.severity == Severity::Error {
                 return Err(Failure::bad_input(finding.message).hint(remedy));
             }
-            host.warn(&format!("{}; {remedy}", finding.message));
+            host.warn(&message!("{}; {}", finding.message, remedy));
         }
     }
     if let Some(pki) = &pki {
@@ -149,7 +149,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     }
     if is_dry_run {
         if has_data {
-            host.say(&format!(
+            host.say(format!(
                 "{} has a member's data, so a real run would only start that member",
                 launcher.data_dir_name()
             ));
@@ -159,15 +159,15 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     // All that the arguments name was read: only now is something written.
     if let Some(pki) = &pki {
         if pki.ensure_ca().map_err(|e| pki_failure(&e))? {
-            host.say(&format!("made a private CA: {}", pki.ca_cert().display()));
+            host.say(format!("made a private CA: {}", pki.ca_cert().display()));
         } else if !has_data {
-            host.say(&format!(
+            host.say(&message!(
                 "bootstrapping a new cluster with the existing CA; a node of an existing cluster needs {} instead",
-                runner!("join").elsewhere()
+                runner!(Join).on_new_node()
             ));
         }
         for made in pki.issue_node(&planned.node_names()).map_err(|e| pki_failure(&e))? {
-            host.say(&format!("made {}", made.display()));
+            host.say(format!("made {}", made.display()));
         }
     }
     let cluster = host
@@ -189,7 +189,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     let found = async {
         let interrupt = host.listen(Interruptible::Join);
         let began = tokio::time::Instant::now();
-        log.start_step(Step::StartMember, &format!("starting {}", planned.name));
+        log.start_step(Step::StartMember, format!("starting {}", planned.name));
         let started = match &mut earlier {
             // Like `runner start`: the cluster may have other members meanwhile, and one of them may have replaced this
             // one.
@@ -225,8 +225,9 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             Err(error) => Err(Failure::cluster("cannot read the member list", &error)),
         };
         if let Err(failure) = known {
-            let start = runner!("start");
-            let text = format!("{start} cannot start this member until the same command has run again: {}", failure.message);
+            let start = runner!(Start);
+            let text =
+                message!("{} cannot start this member until the same command has run again: {}", start, failure.message);
             host.warn(&text);
         }
 
@@ -247,7 +248,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
             let serves = wait_until_serving(launcher, &*cluster, &client, start_timeout, &interrupt, AtRefusal::Wait).await;
             serves.map_err(|failure| runs_on(&planned.name, failure))?;
         }
-        host.say(&format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
+        host.say(format!("{} serves at {client} after {}", planned.name, human::duration(began.elapsed())));
         Ok(started == Started::Now)
     };
     let ended: Result<bool, Failure> = found.await;
@@ -255,7 +256,7 @@ pub async fn run(founding: Founding<'_>, host: &dyn Host) -> Result<bool, Failur
     if !has_data && state.create().is_ok() {
         let (outcome, problem) = match &ended {
             Ok(_) => (Outcome::Joined, Problem::new(format!("{} has bootstrapped a cluster", planned.name))),
-            Err(failure) => (failure.outcome, host.complete_problem(failure)),
+            Err(failure) => (failure.outcome, failure.problem.clone()),
         };
         let is_changed = ended.is_ok() || launcher.data_dir().await.is_ok_and(|now| now != before);
         log.finish(outcome, outcome.exit_status(), problem, is_changed);
@@ -315,8 +316,8 @@ async fn refuse_other_tools_member(
     }
     let text = format!("this node has the member {}: runner does not bootstrap a second cluster", list_labels(&found));
     Err(Failure::bad_input(text)
-        .hint(format!("{} shows its cluster, and the next step", runner!("status")))
-        .hint(format!("if its quorum is permanently lost, run {}", runner!("recover"))))
+        .hint(message!("{} shows its cluster, and the next step", runner!(Status)))
+        .hint(message!("if its quorum is permanently lost, run {}", runner!(Recover))))
 }
 
 /// Fails if this node has had a member whose data is missing now. Its cluster may still run, and a
@@ -336,11 +337,11 @@ fn refuse_second_founding(
     );
     Err(Failure::bad_input(text)
         .hint("if a disk of this node is not mounted, mount it")
-        .hint(format!("if the data was moved, run {}", runner!("start --from-data DIR")))
-        .hint(format!(
+        .hint(message!("if the data was moved, run {}", runner!(Start, "--from-data", "DIR")))
+        .hint(message!(
             "if the data is lost and the cluster has other members, run {}, and then {}",
-            runner!("leave"),
-            runner!("join")
+            runner!(Leave),
+            runner!(Join)
         ))
         .hint(format!(
             "if that whole cluster is permanently lost: {}; then remove {}, and run the same command again",
@@ -375,10 +376,10 @@ fn remember(
 /// Completes the failure of a member that had data or ran before. Such a member is never stopped: the others may need
 /// its vote, and it may wait for theirs.
 fn runs_on(name: &str, mut failure: Failure) -> Failure {
-    failure.message.push_str("; runner did not stop it");
+    failure.message.push("; runner did not stop it");
     failure.hints.insert(
         0,
-        format!("{name} has a cluster's data: it can serve only while a majority of that cluster's members is running"),
+        message!("{name} has a cluster's data: it can serve only while a majority of that cluster's members is running"),
     );
     failure
 }
@@ -397,16 +398,16 @@ async fn undo(launcher: &dyn Launcher, before: &DataDir, mut failure: Failure) -
     };
     match undone.await {
         Ok(Guarded::Done(aside)) => {
-            failure.message.push_str("; undone");
-            failure.hints.extend(aside.map(|aside| format!("its data was moved to {}", aside.display())));
+            failure.message.push("; undone");
+            failure.hints.extend(aside.map(|aside| message!("its data was moved to {}", aside.display())));
         }
         Ok(Guarded::NotOurs(theirs)) => {
             failure.outcome = Outcome::Stuck;
-            failure.hints.push(format!("left as it is: {theirs}"));
+            failure.hints.push(message!("left as it is: {theirs}"));
         }
         Err(error) => {
             failure.outcome = Outcome::Stuck;
-            failure.hints.push(format!("the undo failed, too: {}", error.message));
+            failure.hints.push(message!("the undo failed, too: {}", error.message));
             failure.hints.extend(error.hints);
         }
     }

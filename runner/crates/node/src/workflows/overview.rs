@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_config::clusters::ClusterEntry;
+use runner_core::code::Code;
 use runner_core::diagnosis::{CertificateFile, Diagnosis, Known, diagnose_briefly};
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Severity};
-use runner_core::printed_command::render_plainly;
 use runner_tls::pki;
 use serde::Serialize;
 use tokio::sync::Semaphore;
@@ -57,7 +58,7 @@ pub struct ClusterLine {
 /// Has no next steps: a command that is pasted from a list could reach the wrong cluster.
 #[derive(Serialize)]
 pub struct BriefCause {
-    pub code: String,
+    pub code: Code,
     pub severity: Severity,
     pub message: String,
 }
@@ -75,7 +76,7 @@ pub async fn read_all(clusters: Vec<(ClusterEntry, Trust)>) -> Vec<ClusterLine> 
             drop(busy);
             let line = match if let Ok(read) = early { read } else { reading.await } {
                 Ok(diagnosis) => summarize(&diagnosis),
-                Err(failure) => ClusterLine { error: Some(failure.problem.message), ..ClusterLine::default() },
+                Err(failure) => ClusterLine { error: Some(failure.message.quote()), ..ClusterLine::default() },
             };
             ClusterLine { name: entry.name.0.clone(), ..line }
         });
@@ -89,7 +90,7 @@ async fn read(entry: &ClusterEntry, trust: &Trust) -> Result<Diagnosis, Failure>
     let endpoints = entry.endpoints.iter().map(|url| endpoint(url, trust.insecure)).collect::<Result<_, _>>()?;
     let certificates = [(&trust.ca, true), (&trust.cert, false)].into_iter().filter_map(|(path, is_ca)| {
         let path = path.clone()?;
-        Some(CertificateFile { not_after: pki::end_of(&path).ok()?, renewal: String::new(), path, is_ca })
+        Some(CertificateFile { not_after: pki::end_of(&path).ok()?, renewal: Message::default(), path, is_ca })
     });
     let known = Known { endpoints, certificates: certificates.collect(), ..Known::default() };
     let client = Client::new(ClientSettings::new(trust, Login::Required))?;
@@ -99,9 +100,9 @@ async fn read(entry: &ClusterEntry, trust: &Trust) -> Result<Diagnosis, Failure>
 fn summarize(diagnosis: &Diagnosis) -> ClusterLine {
     let view = diagnosis.view.as_ref();
     let causes = diagnosis.causes.iter().map(|cause| BriefCause {
-        code: cause.code.clone(),
+        code: cause.code,
         severity: cause.severity,
-        message: render_plainly(&cause.message).to_string(),
+        message: cause.message.quote(),
     });
     ClusterLine {
         name: String::new(),

@@ -9,7 +9,7 @@ use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
 use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::run_log::RunLog;
 use runner_core::terms::RunKind;
-use runner_core::{Problem, runner};
+use runner_core::{Problem, message, runner};
 use runner_etcd::EtcdCluster;
 
 /// How often the keys are read and written while others change them, too, as a playbook does from all of its nodes. An attempt fails
@@ -220,5 +220,5 @@ impl PolicyEditor {
 
 fn describe_race(name: &str) -> Failure {
     Failure::new(Outcome::Overtaken, format!("somebody else has just changed the policy {name}; nothing was changed"))
-        .hint(format!("{} shows what the cluster has now", runner!("policy get {name}")))
+        .hint(message!("{} shows what the cluster has now", runner!(PolicyGet, name)))
 }

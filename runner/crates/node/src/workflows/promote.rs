@@ -2,6 +2,7 @@
 
 use runner_core::change::ChangeKind;
 use runner_core::cluster::{Cluster, Member, View};
+use runner_core::message;
 use runner_core::pipeline::{Failure, Outcome, RunPlan, find_member, observe_led};
 use runner_core::workflow::{Initiator, Promotion, Workflow, check_lost_voter, check_promotable};
 
@@ -30,7 +31,7 @@ pub async fn run(change: ChangeRequest, request: PromotionRequest<'_>, host: &dy
     let learner = &seen.member;
     check_promotable(learner, request.replaces.is_some())?;
     if learner.voter() {
-        host.report_result(Outcome::Joined, format!("{} is a voter already", learner.label()), false);
+        host.report_result(Outcome::Joined, message!("{} is a voter already", learner.label()), false);
         return Ok(Outcome::Joined);
     }
     let to_confirm = if request.yes || request.is_dry_run { None } else { Some(&cluster) };

@@ -4,6 +4,7 @@ use runner_core::change::ChangeKind;
 use runner_core::cluster::View;
 use runner_core::cluster::oracle::{Change, Situation};
 use runner_core::diagnosis::{Links, OldMembers, RecoveryClient, describe_old, explain_refused_removal};
+use runner_core::message;
 use runner_core::pipeline::{Failure, Outcome, RunPlan, find_member, is_listed, observe_led};
 use runner_core::workflow::{Removal, RemovalCondition, Workflow, check_removal, choose_removal_condition};
 
@@ -32,7 +33,7 @@ pub async fn run(change: ChangeRequest, request: RemovalRequest<'_>, host: &dyn 
     if !is_listed(&view, request.who) {
         // An empty name is an unset variable in a script. A script does not know whether an old member's data is gone.
         if request.may_be_absent && !request.who.is_empty() {
-            host.report_result(Outcome::Removed, format!("{} is not a member; nothing was changed", request.who), false);
+            host.report_result(Outcome::Removed, message!("{} is not a member; nothing was changed", request.who), false);
             return Ok(Outcome::Removed);
         }
         if take_off_old_member(&cluster, &view, request, host).await? {
@@ -45,7 +46,7 @@ pub async fn run(change: ChangeRequest, request: RemovalRequest<'_>, host: &dyn 
 /// Warns, and returns nobody, if the list cannot be read.
 async fn read_old_members(client: &dyn RecoveryClient, view: &View, host: &dyn Host) -> OldMembers {
     OldMembers::read_first(client, &view.endpoints()).await.unwrap_or_else(|error| {
-        host.warn(&OldMembers::describe_unread(&error));
+        host.warn(OldMembers::describe_unread(&error));
         OldMembers::default()
     })
 }
@@ -62,7 +63,7 @@ async fn take_off_old_member(
     let Some(member) = old.choose_gone(&*client, who, |text| host.warn(text)).await? else { return Ok(false) };
     let label = describe_old(member);
     if is_dry_run {
-        host.report_result(Outcome::Removed, format!("{label} would be taken off the list of old members"), false);
+        host.report_result(Outcome::Removed, message!("{label} would be taken off the list of old members"), false);
         return Ok(true);
     }
     if !yes {
@@ -73,7 +74,7 @@ async fn take_off_old_member(
     old.take_off(&*client, member)
         .await
         .map_err(|error| Failure::cluster("cannot change the list of old members", &error))?;
-    host.report_result(Outcome::Removed, format!("{label} is off the list of old members"), true);
+    host.report_result(Outcome::Removed, message!("{label} is off the list of old members"), true);
     Ok(true)
 }
 
@@ -107,7 +108,7 @@ async fn remove_seen(
 
     host.report_forecast(forecast);
     if condition == RemovalCondition::Always && seen.status.is_err() {
-        host.warn(&format!(
+        host.warn(format!(
             "{label} is running, and the forecast takes it for down only because this machine cannot reach it"
         ));
     }
@@ -116,7 +117,7 @@ async fn remove_seen(
         host.warn(&warning);
     }
     if view.leader == Some(id) {
-        host.say_cleaned(&format!("{label} is the leader, and hands over to another voter first"));
+        host.say_cleaned(format!("{label} is the leader, and hands over to another voter first"));
     }
     let removal = Removal { member: seen.member.clone(), condition };
     let make_plan = || RunPlan {

@@ -70,7 +70,7 @@ async fn prepare_this_node(request: &ReplacementRequest, host: &dyn Host) -> Res
         Err(mut failure) if host.defaults().data_dir.join("member").is_dir() => {
             failure
                 .hints
-                .insert(0, "this node has a member's data: if it is not the new node, run the command there".to_owned());
+                .insert(0, "this node has a member's data: if it is not the new node, run the command there".into());
             Err(failure)
         }
         Err(failure) => Err(failure),

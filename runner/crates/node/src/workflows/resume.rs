@@ -1,9 +1,8 @@
 //! Goes on with an unfinished join, undoes it, or closes it.
 
-use runner_core::Problem;
 use runner_core::close::{self, NodeFiles as _};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome};
-use runner_core::runner;
+use runner_core::{Problem, message, runner};
 use runner_launch::UNFINISHED;
 use runner_policy::profile_rules;
 use runner_policy::resumption::GivenPolicy;
@@ -96,7 +95,7 @@ fn only_one(state: &StateDir) -> Result<String, Failure> {
     match unfinished.as_slice() {
         [name] => Ok(name.clone()),
         [] => Err(Failure::bad_input(format!("no run in {} is unfinished", state.path.display()))
-            .hint(format!("there is nothing to resume or to undo; {} shows the members", runner!("status")))),
+            .hint(message!("there is nothing to resume or to undo; {} shows the members", runner!(Status)))),
         names => {
             Err(Failure::bad_input(format!("several runs are unfinished: {}", names.join(", ")))
                 .hint("choose one with --name"))

@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use runner_core::cluster::{Class, Member, MemberId};
+use runner_core::code::Code;
+use runner_core::message::Message;
 use runner_core::pipeline::{
     DataDir, Failure, FromData, JournalState, Launcher, Outcome, RunPlan, Running, start_from_data,
 };
-use runner_core::refusal::Code;
-use runner_core::runner;
 use runner_core::serving::{AtRefusal, wait_until_serving};
+use runner_core::{message, runner};
 use runner_launch::recovery::find_hold;
 use runner_launch::{ExitLog, Installation};
 use tokio::time::{Instant, sleep};
@@ -108,7 +109,7 @@ async fn check_has_data(launcher: &ChosenLauncher, name: &str) -> Result<(), Fai
         return Ok(());
     }
     Err(Failure::bad_input(format!("this node has no member {name}: its join was refused or undone, or it has left"))
-        .hint(format!("to add this node to a cluster, run {}", runner!("join"))))
+        .hint(message!("to add this node to a cluster, run {}", runner!(Join))))
 }
 
 /// Fails if this machine is a copy of the member's, or if a recovery with another state folder has put the data on hold.
@@ -118,7 +119,7 @@ async fn check_data_is_here(member: &NodeMember, host: &dyn Host) -> Result<(), 
             "etcd does not start while {} is there: a recovery is unfinished",
             hold.display()
         ))
-        .hint(format!("run {} with the --state-dir of that recovery", runner!("resume").mentioned()))
+        .hint(message!("run {} with the --state-dir of that recovery", runner!(Resume).mentioned()))
         .hint("only if that state directory is lost, and the directory `member` is beside the file, remove the file"));
     }
     check_runs_here(member, host).await
@@ -131,11 +132,11 @@ async fn start_adopted(member: &NodeMember, order: &StartOrder<'_>, host: &dyn H
         let text = format!("{} has no whole data, and might bootstrap a second cluster without it", member.label());
         return Err(Failure::bad_input(text)
             .hint("if a disk of this node is not mounted, mount it")
-            .hint(format!(
+            .hint(message!(
                 "if the data is permanently lost, run {} on another member's node, and add this node again",
-                runner!("remove MEMBER").elsewhere()
+                runner!(Remove, "MEMBER").elsewhere()
             ))
-            .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))));
+            .hint(message!("if no other voter is left, run {}", runner!(Recover, "--snapshot", "FILE"))));
     };
     let run = JournalState { members: Some(member.read_last_members(identity.cluster_id)), ..JournalState::default() };
     start(member.plan.clone(), member.config.clone(), member.state.clone(), run, order, host).await
@@ -168,9 +169,9 @@ async fn start(
     let lost_starter = installation.as_ref().and_then(Installation::find_missing_starter);
     let is_started = pod.is_none() && from_data(&member, &*launcher, caller, ignored, host).await?;
     match is_started {
-        false if is_waiting => host.say(&format!("waiting for the kubelet, which starts {name} from its manifest")),
-        true => host.say(&format!("started {name} from its data in {}", launcher.data_dir_path().display())),
-        false => host.say(&format!("{name} is already running")),
+        false if is_waiting => host.say(format!("waiting for the kubelet, which starts {name} from its manifest")),
+        true => host.say(format!("started {name} from its data in {}", launcher.data_dir_path().display())),
+        false => host.say(format!("{name} is already running")),
     }
     let interrupt = host.listen(Interruptible::Join);
     let client = plan.client_urls.first().cloned().unwrap_or_default();
@@ -180,7 +181,7 @@ async fn start(
     {
         let mut failure = Failure::stopped(&log.lines).hint(format!("its log: {}", log.place));
         if is_waiting && log.find_fatal_line().is_none() {
-            failure.hints.push(KUBELET_HINT.to_owned());
+            failure.hints.push(KUBELET_HINT.into());
         }
         served = Err(failure);
     }
@@ -195,33 +196,33 @@ async fn start(
     let is_refused = served.as_ref().is_err_and(|failure| failure.outcome == Outcome::RolledBack)
         && cluster.linearizable_read(&client).await.is_err_and(|error| error.class() == Class::Fatal);
     match served {
-        Ok(()) => host.say(&format!("{name} serves at {client}")),
+        Ok(()) => host.say(format!("{name} serves at {client}")),
         Err(failure) if failure.outcome == Outcome::Interrupted => return Err(failure),
         Err(mut failure) if failure.outcome == Outcome::TimedOut && !is_running => {
-            failure.hints.extend(is_waiting.then(|| KUBELET_HINT.to_owned()));
-            host.warn(&format!("{name} is not running yet: {}", failure.hints.join("; ")));
+            failure.hints.extend(is_waiting.then(|| Message::from(KUBELET_HINT)));
+            host.warn(&message!("{name} is not running yet: {}", Message::join(&failure.hints, "; ")));
         }
         Err(failure) if failure.outcome == Outcome::TimedOut && cluster.status(&client).await.is_ok_and(|it| it.learner) => {
-            host.say(&format!("{name} is running as a learner, which serves no clients"));
+            host.say(format!("{name} is running as a learner, which serves no clients"));
         }
         Err(failure) if failure.outcome == Outcome::TimedOut => {
-            host.say(&format!("{name} is running, and serves once a majority of its cluster's members is running"));
+            host.say(format!("{name} is running, and serves once a majority of its cluster's members is running"));
         }
-        Err(failure) if is_refused => host.warn(&format!("{}; {}", failure.message, failure.hints.join("; "))),
+        Err(failure) if is_refused => host.warn(&message!("{}; {}", failure.message, Message::join(&failure.hints, "; "))),
         Err(mut failure) => {
             failure.hints.extend(list_ways_on(&member).await);
             if let Some(installation) = installation.as_ref().filter(|_| lost_starter.is_some()) {
-                let (stop, again) = (installation.manual_stop(), runner!("start --from-data DIR"));
-                failure.hints.push(format!("if its current data is in another directory, {stop}; then run {again}"));
+                let (stop, again) = (installation.manual_stop(), runner!(Start, "--from-data", "DIR"));
+                failure.hints.push(message!("if its current data is in another directory, {stop}; then run {}", again));
             }
             return Err(failure);
         }
     }
     // Members that start together do not see each other before.
     if member.check_neighbours(&*launcher, ignored, host).await.is_err() {
-        host.warn(&format!(
+        host.warn(&message!(
             "another cluster seems to run on the nodes that {name} knows, so clients may see different data; run {} now",
-            runner!("status")
+            runner!(Status)
         ));
     }
     Ok(is_started)
@@ -248,7 +249,7 @@ async fn find_unreported_exit(installation: &Installation, failure: &Failure) ->
         if let Some(log) = installation.read_exit_log().await
             && let Some(line) = log.find_fatal_line()
         {
-            let is_reported = failure.message.contains(line) || failure.hints.iter().any(|hint| hint.contains(line));
+            let is_reported = failure.hints.iter().chain([&failure.message]).any(|said| said.quote().contains(line));
             return (!is_reported).then_some(log);
         }
         sleep(EXIT_POLL_INTERVAL).await;
@@ -257,17 +258,17 @@ async fn find_unreported_exit(installation: &Installation, failure: &Failure) ->
 }
 
 /// Returns what to do about an etcd that has exited.
-async fn list_ways_on(member: &NodeMember) -> Vec<String> {
+async fn list_ways_on(member: &NodeMember) -> Vec<Message> {
     if let Some(installation) = member.installation()
         && installation.read_exit_log().await.is_some_and(|log| log.is_removed)
     {
-        return vec![format!("a removed member can never start again: keep its data, and run {}", runner!("leave"))];
+        return vec![message!("a removed member can never start again: keep its data, and run {}", runner!(Leave))];
     }
     let if_damaged = match member.read_stored_members().len() {
-        1 => format!("if its data is damaged, run {}", runner!("recover")),
-        _ => format!("if it was removed, or its data is damaged, {} shows the next step", runner!("status")),
+        1 => message!("if its data is damaged, run {}", runner!(Recover)),
+        _ => message!("if it was removed, or its data is damaged, {} shows the next step", runner!(Status)),
     };
-    vec![format!("fix the cause in the log, and run {} again", runner!("start")), if_damaged]
+    vec![message!("fix the cause in the log, and run {} again", runner!(Start)), if_damaged]
 }
 
 /// Starts the member from its data. Returns false if it runs already, and fails with the reason if it must not start.
@@ -299,7 +300,7 @@ pub(crate) async fn from_data(
         FromData::NoData(found) => {
             let mut failure = explain_missing_data(&found, &path, name, state.unfinished());
             if !state.unfinished() && installation.and_then(Installation::find_missing_starter).is_some() {
-                failure.hints.insert(0, format!("if the data was moved, run {}", runner!("start --from-data DIR")));
+                failure.hints.insert(0, message!("if the data was moved, run {}", runner!(Start, "--from-data", "DIR")));
             }
             Err(failure)
         }
@@ -327,47 +328,49 @@ fn explain_missing_data(found: &DataDir, path: &str, name: &str, is_joining: boo
         _ if is_joining => {
             Failure::bad_input(format!("there is no member's data in {path}, and the join of {name} is unfinished"))
                 .hint("if a disk of this node is not mounted, mount it first")
-                .hint(format!("{} continues the join, {} undoes it", runner!("resume"), runner!("rollback")))
+                .hint(message!("{} continues the join, {} undoes it", runner!(Resume), runner!(Rollback)))
         }
         _ => Failure::bad_input(format!("there is no member's data in {path}: runner cannot start a member from it"))
-            .hint(format!("{} shows whether the cluster still counts this member", runner!("status")))
-            .hint(format!(
+            .hint(message!("{} shows whether the cluster still counts this member", runner!(Status)))
+            .hint(message!(
                 "if a disk is not mounted, mount it; if the data is permanently lost, run {}, and join again",
-                runner!("leave")
+                runner!(Leave)
             ))
-            .hint(format!("if no other voter is left, run {}", runner!("recover --snapshot FILE"))),
+            .hint(message!("if no other voter is left, run {}", runner!(Recover, "--snapshot", "FILE"))),
     }
 }
 
 fn refuse_other_data(path: &str, name: &str, owner: MemberId, is_starter_lost: bool) -> Failure {
     let way_on = match is_starter_lost {
         true => {
-            format!(
+            message!(
                 "a snapshot, run {} with the directory of the latest restore",
-                runner!("start --restored --from-data DIR")
+                runner!(Start, "--restored", "--from-data", "DIR")
             )
         }
-        false => format!("a snapshot there, run {}", runner!("start --restored")),
+        false => message!("a snapshot there, run {}", runner!(Start, "--restored")),
     };
     Failure::refusal(
         Code::DataOfAnotherMember,
         format!("{path} holds the data of member {owner}, not of {name}: not started"),
     )
-    .hint(format!("if the cluster has permanently lost its quorum, and you have restored {way_on}"))
-    .hint(format!(
+    .hint(message!("if the cluster has permanently lost its quorum, and you have restored {}", way_on))
+    .hint(message!(
         "otherwise leave its start to whatever set up that member; {} closes an unfinished run",
-        runner!("rollback")
+        runner!(Rollback)
     ))
 }
 
 fn refuse_replaced(name: &str, successor: &Member) -> Failure {
     let text = format!("member {} ({}) now has {name}'s peer URL: not started", successor.label(), successor.id);
     Failure::refusal(Code::MemberReplaced, text)
-        .hint(format!("that member has replaced the one in this data directory; {} shows where it runs", runner!("status")))
+        .hint(message!("that member has replaced the one in this data directory; {} shows where it runs", runner!(Status)))
 }
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -375,7 +378,7 @@ mod tests {
         let (id, name) = (MemberId(0xa1), "m1".to_owned());
         let successor = Member { id, name, peer_urls: Vec::new(), client_urls: Vec::new(), learner: false };
         let refusals = [refuse_other_data("/data", "m0", id, false), refuse_replaced("m0", &successor)];
-        insta::assert_snapshot!(refusals.map(|refusal| refusal.to_string()).join("\n\n"), @r"
+        insta::assert_snapshot!(refusals.map(|refusal| refusal.plain()).join("\n\n"), @r"
         /data holds the data of member a1, not of m0: not started [data-of-another-member]
         hint: if the cluster has permanently lost its quorum, and you have restored a snapshot there, run `runner start --restored`
         hint: otherwise leave its start to whatever set up that member; `runner rollback` closes an unfinished run

@@ -5,17 +5,19 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use runner_config::policy::Watch;
-use runner_core::Problem;
 use runner_core::change::{ChangeKind, InitiatorKind, Occasion};
 use runner_core::cluster::{Cluster, View};
+use runner_core::message::{Message, Renderer};
 use runner_core::pipeline::{Failure, Interrupt, NodeSource, Outcome, PolicyEngine, RunLimits};
 use runner_core::policy_keys::{PolicyKeys, StoredEntry};
+use runner_core::{Problem, message};
 use runner_kubernetes::{KubernetesSettings, NodeReader};
 use runner_policy::rehearsal::Stage;
 use runner_policy::set::Files;
 use runner_tls::pki;
-use runner_watch::Host as _;
-use runner_watch::{Connection, Overload, Policy, Rehearsal, Run, Task, Wanted, WatchEvent, WatchSettings, watch};
+use runner_watch::{
+    Connection, Host as _, Overload, Policy, Rehearsal, Run, Task, Wanted, WatchEvent, WatchSettings, watch,
+};
 use tokio::time::{sleep, timeout};
 
 use super::managed_cluster::ManagedCluster;
@@ -55,6 +57,7 @@ pub struct WatchedCluster {
 struct NodeWatcher<'a> {
     host: &'a dyn Host,
     report: &'a dyn WatchReport,
+    outside_renderer: Arc<dyn Renderer>,
     trust: Trust,
     kubernetes: Option<KubernetesSettings>,
 }
@@ -75,7 +78,13 @@ impl WatchedCluster {
     pub async fn watch(self, stop: &Interrupt, report: &dyn WatchReport, host: &dyn Host) -> Result<(), Failure> {
         let mut policy = self.policy;
         let ManagedCluster { trust, kubernetes, .. } = &policy.rules;
-        let watcher = NodeWatcher { host, report, trust: trust.clone(), kubernetes: kubernetes.clone() };
+        let watcher = NodeWatcher {
+            host,
+            report,
+            outside_renderer: host.get_outside_renderer(),
+            trust: trust.clone(),
+            kubernetes: kubernetes.clone(),
+        };
         let Some(connection) = stop.undo.run_until_cancelled(Box::pin(watcher.find(&mut policy.rules))).await else {
             return Ok(());
         };
@@ -101,7 +110,7 @@ impl NodeWatcher<'_> {
                 if self.get_name().is_some() {
                     problem.hints.clear();
                 }
-                problem.message.push_str("; trying again");
+                problem.message.push("; trying again");
                 self.report(WatchEvent::Error(problem));
             }
             sleep(RETRY_DELAY).await;
@@ -133,6 +142,10 @@ impl runner_watch::Host for NodeWatcher<'_> {
 
     fn report(&self, event: WatchEvent) {
         self.report.report(event);
+    }
+
+    fn get_outside_renderer(&self) -> &dyn Renderer {
+        &*self.outside_renderer
     }
 
     fn connect(&self) -> Result<Connection, Failure> {
@@ -198,8 +211,12 @@ impl runner_watch::Host for NodeWatcher<'_> {
         let rehearsal = stage.rehearse(|| cluster.open_site(view.endpoints(), self.host), self.host.defaults()).await;
 
         let answer = |initiator| Some((initiator, rehearsal.is_allowed(initiator)?));
-        let refusals = rehearsal.describe_repairs().into_iter().filter(|(_, is_refused)| *is_refused).map(|(text, _)| text);
-        let left_out = rehearsal.left_out.iter().map(|problem| format!("a plugin is left out: {}", problem.message));
+        let refusals = rehearsal
+            .describe_repairs()
+            .into_iter()
+            .filter(|(_, is_refused)| *is_refused)
+            .map(|(text, _)| Message::from(text));
+        let left_out = rehearsal.left_out.iter().map(|problem| message!("a plugin is left out: {}", problem.message));
         Rehearsal {
             answers: [InitiatorKind::Operator, InitiatorKind::Watcher].into_iter().filter_map(answer).collect(),
             obstacles: refusals.chain(left_out).collect(),

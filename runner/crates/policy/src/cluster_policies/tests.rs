@@ -1,5 +1,6 @@
+use runner_core::code::Code;
+use runner_core::message::testing::Plain as _;
 use runner_core::policy_keys::StoredEntry;
-use runner_core::refusal::Code;
 
 use super::*;
 use crate::defaults::Defaults;
@@ -60,7 +61,7 @@ fn neither_apply_nor_a_node_takes_what_does_more_than_refuse() {
         let read = resolve(&[write_by_hand("prod", spec), write_by_hand("other", "")]);
         assert_eq!((read.unusable[0].code(), read.of_cluster.policies.len()), (Some(Code::PolicyUnusable), 1), "{spec}");
     }
-    insta::assert_snapshot!(resolve(&[write_by_hand("prod", others[5])]).unusable[0], @r"
+    insta::assert_snapshot!(resolve(&[write_by_hand("prod", others[5])]).unusable[0].plain(), @r"
     the cluster's policy prod cannot be used: /runner.dev/policies/prod:4:16: spec.backup: a cluster's policy cannot have a backup [policy-unusable]
     hint: ask its owner to store it again with `runner policy apply FILE`, or to run `runner policy delete prod`
     ");
@@ -107,7 +108,7 @@ fn a_stored_policy_has_the_digest_and_the_rules_of_its_files() {
     }
 
     write("p/rules/large.rego", &"#".repeat(256 << 10));
-    assert!(pack(&folder.path().join("p/policy.yaml")).unwrap_err().message.contains("the limit is 256"));
+    assert!(pack(&folder.path().join("p/policy.yaml")).unwrap_err().message.plain().contains("the limit is 256"));
     let with_token = write_text("prod", "") + "---\napiVersion: kubeadm.k8s.io/v1beta4\nkind: JoinConfiguration\n";
     assert!(pack(&write("both.yaml", &with_token)).is_err());
 }

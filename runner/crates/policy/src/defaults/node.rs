@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use runner_config::kubeadm::{CertificateSettings, MergedUrls};
+use runner_core::code::Code;
 use runner_core::pipeline::{Failure, Finding};
 use runner_core::terms::LauncherKind;
 use runner_launch::kubeadm::{DefaultAddress, shell};
@@ -88,7 +89,7 @@ impl FromKubeadm {
         let unfollowed = self.certificates.describe_unfollowed(creates_ca);
         (!unfollowed.is_empty() && (creates_ca || pki.lacks_any())).then(|| {
             Finding::warning(
-                "kubeadm-setting-ignored",
+                Code::KubeadmSettingIgnored,
                 format!("the certificates that runner creates do not follow {}", unfollowed.join(", ")),
             )
             .with_remedy("let kubeadm create them first: runner keeps the certificates that it finds")
@@ -112,7 +113,7 @@ impl FromKubeadm {
         }
         (!unused.is_empty()).then(|| {
             Finding::warning(
-                "kubeadm-setting-ignored",
+                Code::KubeadmSettingIgnored,
                 format!("--launcher {} does not apply these settings of kubeadm: {}", launcher.name(), unused.join(", ")),
             )
             .with_remedy("set them where etcd is started, or use --launcher static-pod")

@@ -4,8 +4,8 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use runner_config::trust::{TrustEntry, TrustFile};
-use runner_core::Problem;
 use runner_core::pipeline::Failure;
+use runner_core::{Problem, message};
 use runner_supply::{Access, PublicKey, Reference};
 
 use crate::defaults::Defaults;
@@ -64,7 +64,7 @@ pub fn read_key(entry: &TrustEntry) -> Result<PublicKey, Problem> {
         None => PublicKey::from_pem(&entry.key).map_err(Problem::new),
     };
     key.map_err(|problem| Problem {
-        message: format!("the key of a trust entry cannot be used: {}", problem.message),
+        message: message!("the key of a trust entry cannot be used: {}", problem.message),
         ..problem
     })
 }

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use runner_config::policy::Spec;
 use runner_config::trust::SecretName;
-use runner_core::Problem;
+use runner_core::code::Code;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::refusal::Code;
-use runner_core::runner;
+use runner_core::{Problem, message, runner};
 use runner_supply::{Reference, SupplyError};
 
 use super::node_trust::{TRUST_VARIABLE, name_repository};
@@ -34,12 +34,12 @@ impl Obstacle {
     pub(super) fn of_error(error: SupplyError, secrets_dir: &Path) -> Self {
         let hint = match &error {
             SupplyError::Unreachable { .. } | SupplyError::CredentialsInTheClear(_) => {
-                "if the registry is up, check `registryCa` and `plainHttp` in the trust entry".to_owned()
+                "if the registry is up, check `registryCa` and `plainHttp` in the trust entry".into()
             }
             SupplyError::NotFound(_)
             | SupplyError::Denied { .. }
             | SupplyError::Credentials { .. }
-            | SupplyError::Registry { .. } => error.hints().join("; "),
+            | SupplyError::Registry { .. } => Message::join(error.hints(), "; "),
             SupplyError::Store { .. } => return Self::OfNode(error.into()),
             SupplyError::NotSigned { .. } => {
                 let hint =
@@ -80,50 +80,50 @@ impl Obstacle {
     /// Returns the refusal of a change under the cluster's policy of this name. It lists all that the node lacks. `spec` is the
     /// copy in the key, which is good enough for that list.
     pub(super) fn refuse_change(self, name: &str, reference: &Reference, spec: &Spec) -> Failure {
-        let (mut lacks, mut hints) = (Vec::new(), Vec::new());
+        let (mut lacks, mut hints): (Vec<Message>, Vec<Message>) = (Vec::new(), Vec::new());
         let mut registry_hints = Vec::new();
         let secrets = match self {
             Self::Rejected(problem) => {
-                let message = format!("this node does not accept the cluster's policy {name}: {}", problem.message);
-                let hint = format!(
+                let message = message!("this node does not accept the cluster's policy {name}: {}", problem.message);
+                let hint = message!(
                     "if the other nodes refuse the policy, too, its owner can apply another version, or end it with {}",
-                    runner!("policy delete {name}").mentioned()
+                    runner!(PolicyDelete, name).mentioned()
                 );
                 return Failure::refusal(Code::PolicyUnusable, Problem { message, ..problem }.hint(hint));
             }
             Self::OfNode(problem) => {
-                let message = format!("this node cannot use the cluster's policy {name}: {}", problem.message);
+                let message = message!("this node cannot use the cluster's policy {name}: {}", problem.message);
                 return Failure::refusal(Code::PolicyUnusable, Problem { message, ..problem });
             }
             Self::NoEntry { file } => {
-                lacks.push(format!("a trust entry for {} in {}", name_repository(reference), file.display()));
-                lacks.push("a verified copy of the policy, which runner fetches once that entry exists".to_owned());
-                hints.push(COPY_TRUST_HINT.to_owned());
+                lacks.push(message!("a trust entry for {} in {}", name_repository(reference), file.display()));
+                lacks.push("a verified copy of the policy, which runner fetches once that entry exists".into());
+                hints.push(COPY_TRUST_HINT.into());
                 let names = Vec::from_iter(list_secret_names(spec).into_iter().map(|name| name.0));
                 (!names.is_empty())
                     .then(|| format!("the secrets {} in the directory `secrets` beside that file", names.join(", ")))
             }
             Self::NotKept { secrets_dir, error } => {
                 lacks.push(match &error {
-                    Some(failure) => format!("a verified copy of the policy, because {}", failure.message),
-                    None => "a verified copy of the policy, which it has not fetched yet".to_owned(),
+                    Some(failure) => message!("a verified copy of the policy, because {}", failure.message),
+                    None => "a verified copy of the policy, which it has not fetched yet".into(),
                 });
                 registry_hints.extend(error.into_iter().flat_map(|failure| failure.problem.hints));
                 describe_missing_secrets(spec, &secrets_dir)
             }
         };
         if let Some(secrets) = secrets {
-            lacks.push(secrets);
-            hints.push("copy those secrets from a control-plane node that has them, and keep their mode 0600".to_owned());
+            lacks.push(secrets.into());
+            hints.push("copy those secrets from a control-plane node that has them, and keep their mode 0600".into());
         }
         let bundle = format!("policy-{name}.tar.gz");
-        hints.push(format!(
+        hints.push(message!(
             "if this node cannot reach the registry, run {} on a node that has the policy, copy the file, and run {} here",
-            runner!("plugin bundle {bundle} --policy {reference}").elsewhere(),
-            runner!("plugin unbundle {bundle}")
+            runner!(PluginBundle, bundle, "--policy", reference).elsewhere(),
+            runner!(PluginUnbundle, bundle)
         ));
         hints.extend(registry_hints);
-        let message = format!("for the cluster's policy {name}, this node lacks {}", lacks.join("; and "));
+        let message = message!("for the cluster's policy {name}, this node lacks {}", Message::join(lacks, "; and "));
         Failure::refusal(Code::PolicyUnusable, Problem { message, hints })
     }
 }

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use runner_config::policy::Spec;
 use runner_config::trust::TrustEntry;
-use runner_core::Problem;
 use runner_core::pipeline::{Failure, Outcome};
 use runner_core::policy_keys::{StoredPolicy, refuse_stored};
+use runner_core::{Problem, message};
 use runner_supply::{Bundle, PolicyBundle, ProgressFn, Reference, SignedPolicy, Store, SupplyError, UnverifiedPolicy};
 
 use super::conversion::{convert, refuse_banned};
@@ -72,7 +72,7 @@ impl PolicySupply {
             let mut failure = obstacle.explain(reference);
             if failure.outcome == Outcome::Unreachable && reference.digest.is_none() {
                 let offer =
-                    |kept: Reference| format!("this machine has {kept}; with that whole reference, it needs no registry");
+                    |kept: Reference| message!("this machine has {kept}; with that whole reference, it needs no registry");
                 failure.hints.splice(0..0, self.list_kept_with_tag(reference).into_iter().map(offer));
             }
             failure
@@ -207,8 +207,7 @@ impl<'a> Claim<'a> {
         let Ok(reference @ Reference { digest: Some(_), .. }) = artifact.parse() else {
             return Err(refuse("its key does not name an artifact by its digest"));
         };
-        let file =
-            parse_stored(stored, Carrier::Artifact).map_err(|diagnostic| refuse(&Failure::bad_input(diagnostic).message))?;
+        let file = parse_stored(stored, Carrier::Artifact).map_err(|diagnostic| refuse(&diagnostic.to_string()))?;
         Ok(Some(Self { stored, reference, spec: file.policy.spec }))
     }
 

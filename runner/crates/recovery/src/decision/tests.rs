@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use runner_core::cluster::{Member, MemberId, MemberStatus};
 use runner_core::diagnosis::{Origin, Position};
+use runner_core::message::testing::Plain as _;
 
 use super::*;
 use crate::Snapshot;
@@ -44,7 +45,7 @@ fn wake(survivor: &mut Survivor, has_quorum: Fact, revision: u64) {
 }
 
 fn refuse_after(change: impl FnOnce(&mut Situation, &mut Request)) -> String {
-    decide_after(change).expect("a refusal").to_string()
+    decide_after(change).expect("a refusal").plain()
 }
 
 /// Returns the refusal for m2, of five voters that are all silent before `change`.
@@ -63,7 +64,7 @@ fn decide_after(change: impl FnOnce(&mut Situation, &mut Request)) -> Option<Fai
         source_origins: Vec::new(),
         alarms: Vec::new(),
         is_running: false,
-        own_database_hint: "HINT FOR THE OWN DATABASE".to_owned(),
+        own_database_hint: "HINT FOR THE OWN DATABASE".into(),
     };
     let mut request = Request::default();
     change(&mut situation, &mut request);
@@ -132,7 +133,7 @@ fn no_flag_restores_beside_the_snapshots_own_members_after_the_node_has_bootstra
         let refusal = refusal.expect(&flags);
         assert_eq!(refusal.code(), Some(Code::ClusterHasQuorum), "{flags}");
         // No flag may change the hints, which a snapshot below pins.
-        assert_eq!(refusal.to_string(), refuse_after(bootstrap_again), "{flags}");
+        assert_eq!(refusal.plain(), refuse_after(bootstrap_again), "{flags}");
     }
 }
 

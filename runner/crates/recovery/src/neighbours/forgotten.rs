@@ -6,11 +6,12 @@
 //! Missing URLs are no proof: early versions of etcd 3.5 do not write them to the database, from which 3.6 reads its members.
 
 use runner_core::cluster::{Member, MemberList};
+use runner_core::code::Code;
 use runner_core::diagnosis::{Fact, RecoveryClient, Survey, Witness};
+use runner_core::message::Message;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::Code;
-use runner_core::runner;
 use runner_core::text::quote_for_shell;
+use runner_core::{message, runner};
 
 use super::{format_ignored, is_among};
 use crate::StoredMember;
@@ -88,19 +89,19 @@ impl StoredMember<'_> {
 
     fn refuse_forgotten(&self, member: &str, url: &str, ignored: &[String]) -> Failure {
         self.refuse_restored(member)
-            .hint(format!(
+            .hint(message!(
                 "if {member} was restored since then, and its data counts, run {} on its node; then run {} here, and add this node again",
-                runner!("remove {}", self.identity.member_id).elsewhere(),
-                runner!("leave --endpoints={}", quote_for_shell(url))
+                runner!(Remove, self.identity.member_id).elsewhere(),
+                runner!(Leave, format!("--endpoints={}", quote_for_shell(url)))
             ))
             .hint(suggest_ignoring(member, ignored))
     }
 
     fn refuse_unconfirmed(&self, member: &str, ignored: &[String]) -> Failure {
         self.refuse_restored(member)
-            .hint(format!(
+            .hint(message!(
                 "if {member} was restored since then, and its data counts, start the other restored members, and follow {} on its node",
-                runner!("status").elsewhere()
+                runner!(Status).elsewhere()
             ))
             .hint(suggest_ignoring(member, ignored))
     }
@@ -113,19 +114,19 @@ impl StoredMember<'_> {
                 "find out whether {member} was restored since this member last served; if so, first move this node's data aside, \
                  because a boot would start it; that data may have writes that the restore lacks"
             ))
-            .hint(format!(
+            .hint(message!(
                 "if {member} was restored since then, but this node's data counts, stop etcd on all restored nodes, and move their data aside; then \
                  put this node's data back, and follow {}",
-                runner!("status")
+                runner!(Status)
             ))
     }
 }
 
-fn suggest_ignoring(member: &str, ignored: &[String]) -> String {
-    format!(
+fn suggest_ignoring(member: &str, ignored: &[String]) -> Message {
+    message!(
         "an upgrade from an early etcd 3.5 can look like a restore; only if no node was restored since this member last \
          served, run {}, where NAME is {member}",
-        runner!("start --ignore-member NAME{}", format_ignored(ignored))
+        runner!(Start, "--ignore-member", "NAME").with_arguments(format_ignored(ignored))
     )
 }
 

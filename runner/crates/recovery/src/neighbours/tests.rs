@@ -2,6 +2,7 @@
 
 use runner_core::cluster::MemberId;
 use runner_core::diagnosis::{Lineage, Origin, Strength};
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::Identity;
 use runner_core::stored_key::{self, KeyError};
 use serde_json::json;
@@ -26,7 +27,7 @@ fn refuse_after(change: impl FnOnce(&mut StoredMember<'_>, &mut Encounter)) -> S
     change(&mut member, &mut encounter);
     let Lineage { id, members, .. } = Lineage::from(&encounter.list);
     (encounter.ours, encounter.theirs) = (member.describe(), Lineage { id, members, ..encounter.theirs });
-    member.explain(&other, &other.peer_urls[0], &encounter, &[]).unwrap_err().to_string()
+    member.explain(&other, &other.peer_urls[0], &encounter, &[]).unwrap_err().plain()
 }
 
 #[test]

@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use runner_core::cluster::{Member, MemberList};
+use runner_core::code::Code;
 use runner_core::diagnosis::{Command, Lineage, RecoveryClient, Survey, Verdict, decide, make_entry};
 use runner_core::pipeline::{Failure, RunPlan};
-use runner_core::refusal::Code;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_database::stored;
 
 use crate::installed::read_file;
@@ -86,9 +86,9 @@ fn read_last_members(database: &Path, plan: &RunPlan) -> Vec<Member> {
 fn refuse_beside_quorum(name: &str, url: &str) -> Failure {
     let text = format!("{name} was not started: a cluster still works at {url}, so the restored data would be a second one");
     Failure::refusal(Code::ClusterHasQuorum, text)
-        .hint(format!(
+        .hint(message!(
             "a single member needs no snapshot: move the restored data aside, and follow {} on a node of that cluster",
-            runner!("status").elsewhere()
+            runner!(Status).elsewhere()
         ))
         .hint("to take the whole cluster back to the snapshot, first stop etcd on all of its nodes")
         .hint("only if that address now belongs to an unrelated cluster, name its former member with --ignore-member")
@@ -96,9 +96,10 @@ fn refuse_beside_quorum(name: &str, url: &str) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
     #[test]
     fn the_words_are_pinned() {
-        insta::assert_snapshot!(super::refuse_beside_quorum("m0", "https://m1:2380"), @r"
+        insta::assert_snapshot!(super::refuse_beside_quorum("m0", "https://m1:2380").plain(), @r"
         m0 was not started: a cluster still works at https://m1:2380, so the restored data would be a second one [cluster-has-quorum]
         hint: a single member needs no snapshot: move the restored data aside, and follow `runner status` on a node of that cluster
         hint: to take the whole cluster back to the snapshot, first stop etcd on all of its nodes

@@ -1,20 +1,21 @@
 //! The words with which restored data, and the clean-up of an old member, are refused.
 
 use runner_core::cluster::MemberId;
+use runner_core::code::Code;
 use runner_core::diagnosis::{Comparison, Fact, Origin};
+use runner_core::message::Message;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::Code;
-use runner_core::runner;
 use runner_core::text::quote_for_shell;
+use runner_core::{message, runner};
 
 const GIVE_UP_HINT: &str = "only if all writes that the other cluster lacks may be lost: stop etcd permanently on every node \
     of this member's cluster, and move their data aside; then join those nodes to the other cluster";
 
 pub(super) fn refuse_other_url(path: &str, peer_urls: &str) -> Failure {
     let text = format!("the data in {path} is not that of a voter at {peer_urls}: not started");
-    Failure::refusal(Code::RestoredForOtherUrl, text).hint(format!(
+    Failure::refusal(Code::RestoredForOtherUrl, text).hint(message!(
         "restore it with --initial-advertise-peer-urls {peer_urls}, or let {} do it",
-        runner!("recover --snapshot FILE")
+        runner!(Recover, "--snapshot", "FILE")
     ))
 }
 
@@ -32,11 +33,11 @@ pub(super) fn refuse_loss(name: &str, comparison: &Comparison, has_parted: bool)
     if !comparison.steps_back.is_empty() {
         return comparison.steps_back.iter().fold(refusal, Failure::hint);
     }
-    refusal.hint(format!(
+    refusal.hint(message!(
         "only if these writes count more than all in the other cluster: stop etcd on that cluster's nodes permanently, and \
          move their data aside; then run {} on each node of this member's cluster, and {} here",
-        runner!("start").elsewhere(),
-        runner!("status").elsewhere()
+        runner!(Start).elsewhere(),
+        runner!(Status).elsewhere()
     ))
 }
 
@@ -57,7 +58,7 @@ pub(super) fn refuse_cleaned_recovery(run: &str) -> Failure {
 
 pub(super) fn refuse_listed(endpoint: &str, id: MemberId) -> Failure {
     Failure::refusal(Code::StillAMember, format!("{endpoint} still lists this node's member ({id})"))
-        .hint(format!(
+        .hint(message!(
             "if that is the recovered cluster, this node belongs to it and needs nothing; otherwise {}",
             suggest_printed_endpoints()
         ))
@@ -99,12 +100,14 @@ fn refuse_relative(code: Code, relation: String) -> Failure {
         .hint(GIVE_UP_HINT)
 }
 
-fn suggest_printed_endpoints() -> String {
-    format!("pass only the --endpoints that {} has printed", runner!("recover").mentioned())
+fn suggest_printed_endpoints() -> Message {
+    message!("pass only the --endpoints that {} has printed", runner!(Recover).mentioned())
 }
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -127,7 +130,7 @@ mod tests {
             refuse_ancestor("URL"),
             refuse_sibling("URL"),
         ];
-        insta::assert_snapshot!(refusals.map(|refusal| refusal.to_string()).join("\n\n"), @r"
+        insta::assert_snapshot!(refusals.map(|refusal| refusal.plain()).join("\n\n"), @r"
         the data in /data is not that of a voter at http://m0:2380: not started [restored-for-other-url]
         hint: restore it with --initial-advertise-peer-urls http://m0:2380, or let `runner recover --snapshot FILE` do it
 

@@ -3,9 +3,10 @@
 //! `start`, `leave`, `recover`, `status` and the watcher go through their real guards. m0 is the recovered node.
 
 use runner_core::cluster::MemberId;
+use runner_core::code::Code;
 use runner_core::diagnosis::OldMembers;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::Identity;
-use runner_core::refusal::Code;
 
 use super::client::Client;
 use super::operator::{Operator, Source, make_plan};
@@ -164,10 +165,10 @@ async fn leave(world: &World, host: usize) -> Result<(), String> {
         }
         Ok(_) => {}
         Err(it) if matches!(it.code(), Some(Code::WritesWouldBeLost | Code::WritesMayBeLost)) => {
-            check_superseded(&client, &endpoints, &member, true).await.map_err(|error| error.message.clone())?;
+            check_superseded(&client, &endpoints, &member, true).await.map_err(|error| error.message.plain())?;
         }
         Err(_) if world.lock().find_cluster(RECOVERED).is_none() => return Ok(()),
-        Err(error) => return Err(format!("an old node cannot be cleaned: {}", error.message)),
+        Err(error) => return Err(format!("an old node cannot be cleaned: {}", error.message.plain())),
     }
     {
         let node = &mut world.lock().hosts[host];
@@ -237,13 +238,13 @@ async fn check_reports(world: &World) -> Result<(), String> {
     };
     for host in peers {
         let causes = Operator::new(world, host, Source::OwnData).ask_status(host).await.unwrap().causes;
-        let has = |code: &str| causes.iter().any(|cause| cause.code == code);
+        let has = |code: Code| causes.iter().any(|cause| cause.code == code);
         let client = Client { world: world.clone(), host };
         let is_watched = !OldMembers::read(&client, ENDPOINT).await.unwrap().find_running(&client).await.is_empty();
-        if is_split && !(has("second-cluster") && is_watched) {
+        if is_split && !(has(Code::SecondCluster) && is_watched) {
             return Err(format!("m{host} or the watcher misses the second cluster"));
         }
-        if has_first_pair && !is_split && !has("old-members-left") {
+        if has_first_pair && !is_split && !has(Code::OldMembersLeft) {
             return Err(format!("m{host} does not warn of the old pair"));
         }
     }
@@ -319,8 +320,8 @@ fn the_hint_for_old_nodes_names_a_member_that_works() {
         // m1 is in the recovered cluster, and m3 is in the old cluster.
         for host in [1, 3] {
             let causes = Operator::new(&world, host, Source::OwnData).ask_status(host).await.unwrap().causes;
-            let split = causes.iter().find(|cause| cause.code == "second-cluster").unwrap();
-            let steps = split.next_steps.join("\n");
+            let split = causes.iter().find(|cause| cause.code == Code::SecondCluster).unwrap();
+            let steps = split.next_steps.plain().join("\n");
             let is_named = |member: &str| steps.contains(&format!("leave --endpoints=http://{member}:2379"));
             assert!(is_named("m1") || is_named("m2"), "{}", world.tell_story());
         }

@@ -6,9 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::cluster::MemberList;
+use runner_core::code::Code;
 use runner_core::diagnosis::{Diagnosis, Known, diagnose};
+use runner_core::message::Message;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome, RunLimits, RunPlan};
-use runner_core::refusal::Code;
 use runner_core::terms::Step;
 use tokio::sync::Notify;
 
@@ -37,7 +39,7 @@ struct Unheard;
 impl Host for Unheard {
     fn begin_step(&self, _: Step, _: &str) {}
 
-    fn warn(&self, _: &str) {}
+    fn warn(&self, _: &Message) {}
 
     fn record_member(&self, _: &Recovery, _: Identity, _: MemberList) -> Result<(), Failure> {
         Ok(())
@@ -55,9 +57,10 @@ fn list_hosts(text: &str) -> impl Iterator<Item = usize> {
 }
 
 /// Returns the hosts that are named in the hints with this command.
-fn list_hosts_for<'a>(command: &str, hints: impl IntoIterator<Item = &'a String>) -> Vec<usize> {
-    let with_command = hints.into_iter().filter(|hint| list_commands(hint).any(|words| words == command));
-    with_command.flat_map(|hint| list_hosts(hint)).collect()
+fn list_hosts_for<'a>(command: &str, hints: impl IntoIterator<Item = &'a Message>) -> Vec<usize> {
+    let with_command =
+        hints.into_iter().map(Message::plain).filter(|hint| list_commands(hint).any(|words| words == command));
+    with_command.flat_map(|hint| list_hosts(&hint).collect::<Vec<_>>()).collect()
 }
 
 /// Returns the hosts for which the hints offer `--ignore-member`.
@@ -114,7 +117,7 @@ impl Operator {
                 }
             };
             let Err(failure) = ended else { return Ok(()) };
-            let text = format!("{}; {}", failure.write_headline(), failure.hints.join("; "));
+            let text = format!("{}; {}", failure.write_headline().plain(), failure.hints.plain().join("; "));
             self.world.lock().story.push(format!("  m{}: {text}", self.host));
             let refusal = (self.host, self.request.clone(), text.clone());
             if refused.contains(&refusal) {
@@ -131,15 +134,16 @@ impl Operator {
     /// Returns whether there is a further `runner recover` to run.
     async fn follow(&mut self, error: &Failure) -> Result<bool, String> {
         let no_way_on = || "a refusal has no way on".to_owned();
-        let commands: Vec<_> = error.hints.iter().flat_map(|hint| list_commands(hint)).collect();
+        let hints = error.hints.plain();
+        let commands: Vec<_> = hints.iter().flat_map(|hint| list_commands(hint)).collect();
         let Some(code) = error.code() else {
             return match error.outcome {
-                _ if error.message.contains(HICCUP) || commands.contains(&"resume") => Ok(true),
+                _ if error.message.plain().contains(HICCUP) || commands.contains(&"resume") => Ok(true),
                 Outcome::BadInput if RecoveryJournal::lock(&self.world.make_state_folder(self.host)).is_err() => Ok(false),
                 _ => self.restore_as_suggested(&commands).map(|()| true).ok_or_else(no_way_on),
             };
         };
-        let ignorable = list_ignorable(&error.hints);
+        let ignorable = list_ignorable(&error.hints.plain());
         if ignorable.iter().any(|host| self.world.lock().find_cluster(*host).is_some()) {
             return Ok(false);
         }
@@ -194,7 +198,7 @@ impl Operator {
             let causes = self.ask_status(host).await.into_iter().flat_map(|diagnosis| diagnosis.causes);
             let mut texts = causes.flat_map(|cause| [cause.message].into_iter().chain(cause.next_steps));
             // A recovery may have begun or ended meanwhile, which the next command tells.
-            if data.revision > best.0 && texts.any(|text| text.contains(&data.position().to_string())) {
+            if data.revision > best.0 && texts.any(|text| text.plain().contains(&data.position().to_string())) {
                 best = (data.revision, host);
             }
         }
@@ -222,7 +226,7 @@ impl Operator {
             .flat_map(|cause| [&cause.message].into_iter().chain(&cause.next_steps))
             .cloned()
             .collect();
-        self.world.lock().story.push(format!("m{host}: status: {}", lines.join("; ")));
+        self.world.lock().story.push(format!("m{host}: status: {}", lines.plain().join("; ")));
         Some(diagnosis)
     }
 

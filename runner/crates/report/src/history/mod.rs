@@ -9,8 +9,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
-use runner_core::runner;
-use runner_core::{Problem, user_file};
+use runner_core::{Problem, message, runner, user_file};
 use serde::Serialize;
 
 use self::stored::StoredRecord;
@@ -99,10 +98,10 @@ impl History {
             [first, .., last] if matches.iter().all(|run| run.run == first.run) => Ok(last),
             [] => {
                 Err(Problem::new(format!("no run's id begins with {id:?}"))
-                    .hint(format!("{} lists the ids", runner!("runs"))))
+                    .hint(message!("{} lists the ids", runner!(Runs))))
             }
             many => Err(Problem::new(format!("the ids of {} runs begin with {id:?}", many.len()))
-                .hint(format!("give more of the id; {} lists them", runner!("runs")))),
+                .hint(message!("give more of the id; {} lists them", runner!(Runs)))),
         }
     }
 

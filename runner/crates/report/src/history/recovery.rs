@@ -55,5 +55,5 @@ pub(super) fn read_record(path: &Path) -> io::Result<StoredRecord> {
 }
 
 fn read(path: &Path) -> io::Result<Recovery> {
-    Recovery::read(path).map_err(|failure| io::Error::other(failure.problem))
+    Recovery::read(path).map_err(|failure| io::Error::other(failure.message.quote()))
 }

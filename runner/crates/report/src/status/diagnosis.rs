@@ -1,5 +1,6 @@
 //! A diagnosis as text and as JSON: the table of members, the causes, and the next step.
 
+use runner_core::message::Renderer;
 use serde_json::{Value, json};
 
 use super::{render_table, summarize};
@@ -24,7 +25,7 @@ pub fn render_members(diagnosis: &Diagnosis, style: Style, width: Option<usize>)
 
 /// Returns each cause, and then the next step: that of the worst cause, with its alternatives. The steps of the other causes
 /// stand below those causes, but only with `shows_all_steps`.
-pub fn render_causes(causes: &[Cause], style: Style, width: Option<usize>, shows_all_steps: bool) -> Vec<String> {
+pub fn render_causes(causes: &[Cause<String>], style: Style, width: Option<usize>, shows_all_steps: bool) -> Vec<String> {
     let room = width.unwrap_or(usize::MAX);
     let render_item = |step: &String| fit_lines(&format!("  - {}", style.clean(step)), width);
     let urgent = causes.iter().position(|cause| !cause.next_steps.is_empty());
@@ -59,18 +60,18 @@ pub fn render_causes(causes: &[Cause], style: Style, width: Option<usize>, shows
 }
 
 /// Returns the diagnosis as JSON. Fields may be added, but none is removed.
-pub fn render_json(diagnosis: &Diagnosis) -> Value {
+pub fn render_json(diagnosis: &Diagnosis, renderer: &dyn Renderer) -> Value {
     let mut value = diagnosis.view.as_ref().map_or_else(|| json!({}), super::json);
     if let Some(view) = &diagnosis.view {
         value["faultTolerance"] = json!(view.fault_tolerance().min(diagnosis.fault_tolerance.unwrap_or(0)));
     }
     value["hasQuorum"] = json!(diagnosis.has_quorum);
     value["newestMember"] = json!(diagnosis.newest);
-    value["problems"] = json!(diagnosis.causes);
+    value["problems"] = diagnosis.causes.iter().map(|cause| json!(cause.render(renderer))).collect();
     value
 }
 
-fn render_message(cause: &Cause, style: Style, width: usize) -> Vec<String> {
+fn render_message(cause: &Cause<String>, style: Style, width: usize) -> Vec<String> {
     let (label, dress): (&str, fn(Style, &str) -> String) = match cause.severity {
         Severity::Info => ("note", |_, line| line.to_owned()),
         Severity::Warning => ("warning", Style::yellow),

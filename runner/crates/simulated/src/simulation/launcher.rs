@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use runner_core::message::Message;
 use tokio::time::sleep;
 
 use super::Shared;
@@ -191,7 +192,7 @@ impl Launcher for SimulatedLauncher {
         DEFAULT_ELECTION_TIMEOUT
     }
 
-    async fn where_to_look(&self) -> Vec<String> {
+    async fn where_to_look(&self) -> Vec<Message> {
         Vec::new()
     }
 }

@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::change::{Change, ChangeKind, InitiatorKind, Labels};
 use runner_core::event::EventKind;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{NodeMetadata, NodeSource, Operation, Verdict};
 use runner_core::terms::Outcome;
 use runner_core::workflow::{RemovalCondition, Role};
@@ -100,7 +101,7 @@ fn label_that_contradicts_the_node_is_refused() {
 
     assert_eq!(conclusion.outcome, Outcome::CheckRefused);
     assert!(
-        conclusion.message.starts_with("the label rack=2 contradicts the Node newcomer, which has rack=1"),
+        conclusion.message.plain().starts_with("the label rack=2 contradicts the Node newcomer, which has rack=1"),
         "{conclusion:?}"
     );
     assert!(world.simulation.at_baseline());
@@ -167,7 +168,7 @@ fn plugin_is_not_asked_before_it_is_due_and_not_after_the_time_is_over() {
         let conclusion = virtually(world.run(Operation::Join));
 
         assert_eq!(conclusion.outcome, Outcome::TimedOut);
-        assert!(conclusion.problem.message.contains("the ticket is open"), "{conclusion:?}");
+        assert!(conclusion.problem.message.plain().contains("the ticket is open"), "{conclusion:?}");
         assert_eq!(world.verdicts().asked.load(Ordering::Relaxed), questions);
         assert!(world.simulation.elapsed() < Duration::from_secs(900));
     }

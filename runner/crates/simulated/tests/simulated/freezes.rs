@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::change::ChangeKind;
-use runner_core::pipeline::{Finding, Gate, JoinLock as _, Operation, Verdict};
+use runner_core::pipeline::{Gate, JoinLock as _, Operation, PluginFinding, Verdict};
 use runner_core::policy_keys::StoredPolicy;
 use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
 use runner_core::terms::{OnApprovalTimeout, Outcome};
@@ -147,7 +147,7 @@ impl Freeze {
         match self {
             Self::FromTheStart | Self::Begins(_) => plugins.findings.lock().unwrap().push(closed()),
             Self::AddedToTheFile(_) => {
-                let findings: Vec<Finding> = Vec::from_iter((!is_overridden).then(closed));
+                let findings: Vec<PluginFinding> = Vec::from_iter((!is_overridden).then(closed));
                 let added = Verdicts { findings: findings.into(), ..Verdicts::default() };
                 judge_everything(&added);
                 *plugins.of_later_file.lock().unwrap() = Some(Arc::new(added));

@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
-use runner_core::cluster::remedy::{Only, Remedy};
+use runner_core::cluster::remedy::Remedy;
 use runner_core::cluster::{AlarmKind, Reason};
 use runner_core::event::EventKind;
-use runner_core::pipeline::{DataDir, Finding, Interrupt, Operation, Verdict};
+use runner_core::message::Only;
+use runner_core::message::testing::Plain as _;
+use runner_core::pipeline::{DataDir, Interrupt, Operation, PluginFinding, Verdict};
 use runner_core::terms::{Outcome, Severity, StaleLearner, Step};
-use runner_simulated::remedies::read_remedies;
+use runner_simulated::remedies::list_remedies;
 use runner_simulated::{Faults, Incident, Moment, MutationKind, Op, Simulation, When};
 
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
@@ -198,7 +200,7 @@ fn refusals_change_nothing() {
             world.run(Operation::Join).await
         });
         assert_eq!(conclusion.outcome, outcome, "{conclusion:?}\n{}", world.story());
-        assert!(conclusion.message.starts_with(message), "{conclusion:?}");
+        assert!(conclusion.message.plain().starts_with(message), "{conclusion:?}");
         assert!(!conclusion.hints.is_empty(), "{conclusion:?}");
         assert!(world.simulation.mutations().is_empty());
         world.must_be_whole(message);
@@ -208,7 +210,7 @@ fn refusals_change_nothing() {
 #[test]
 fn a_plugin_that_refuses_is_obeyed() {
     let world = World::of("3.6.16", 3, Faults::none());
-    let finding = Finding {
+    let finding = PluginFinding {
         severity: Severity::Error,
         code: "no".to_owned(),
         message: "not on a Friday".to_owned(),
@@ -218,14 +220,14 @@ fn a_plugin_that_refuses_is_obeyed() {
     world.verdicts().findings.lock().unwrap().push(finding);
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::PluginRefused);
-    assert_eq!(conclusion.message, "test: not on a Friday; nothing was changed");
-    assert_eq!(conclusion.hints, ["wait for Monday"]);
+    assert_eq!(conclusion.message.plain(), "test: not on a Friday; nothing was changed");
+    assert_eq!(conclusion.hints.plain(), ["wait for Monday"]);
 
     let world = World::of("3.6.16", 3, Faults::none());
     world.verdicts().promotion.lock().unwrap().push(Verdict::Reject { reason: "never".to_owned() });
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::PluginRefused);
-    assert_eq!(conclusion.message, "test: never; undone: the cluster is as it was");
+    assert_eq!(conclusion.message.plain(), "test: never; undone: the cluster is as it was");
     assert!(!world.must_be_whole("rejected"));
 }
 
@@ -237,7 +239,10 @@ fn a_plugin_that_never_approves_runs_out_of_time() {
     world.verdicts().promotion.lock().unwrap().extend(vec![wait; 10_000]);
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::TimedOut);
-    assert_eq!(conclusion.message, "not approved within 5s: test: the moon is wrong; undone: the cluster is as it was");
+    assert_eq!(
+        conclusion.message.plain(),
+        "not approved within 5s: test: the moon is wrong; undone: the cluster is as it was"
+    );
     assert!(!world.must_be_whole("never approved"));
 }
 
@@ -248,9 +253,9 @@ fn a_learner_that_stalls_is_given_up() {
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::TimedOut, "{conclusion:?}\n{}", world.story());
     // It still receives the leader's heartbeats, but they are no progress.
-    assert!(conclusion.message.contains("no progress for 1m"), "{conclusion:?}");
+    assert!(conclusion.message.plain().contains("no progress for 1m"), "{conclusion:?}");
     // The learner was the run's own: it was undone, and there is no log that it could have lost.
-    assert!(!conclusion.hints.iter().any(|hint| hint.contains("never catches up")), "{conclusion:?}");
+    assert!(!conclusion.hints.iter().any(|hint| hint.plain().contains("never catches up")), "{conclusion:?}");
     assert!(!world.must_be_whole("stalled"));
 }
 
@@ -268,9 +273,9 @@ fn a_learner_of_before_that_stalls_is_to_be_added_anew() {
     world.plan_mut().run = "run-2".to_owned();
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::TimedOut, "{conclusion:?}\n{}", world.story());
-    let said = conclusion.hints.iter().flat_map(|hint| read_remedies(hint)).collect::<Vec<_>>();
+    let said = conclusion.hints.iter().flat_map(list_remedies).collect::<Vec<_>>();
     let [Remedy::RemoveMember { id, only: Only::Learner }] = said.as_slice() else { panic!("{conclusion:?}") };
-    assert!(conclusion.hints.iter().any(|hint| hint.contains("never catches up")), "{conclusion:?}");
+    assert!(conclusion.hints.iter().any(|hint| hint.plain().contains("never catches up")), "{conclusion:?}");
     let members = world.simulation.members();
     assert!(members.get(*id).is_some_and(|member| member.learner), "{conclusion:?}\n{}", world.story());
 }
@@ -284,7 +289,7 @@ fn somebody_elses_learner_is_waited_for_or_refused() {
         world.run(Operation::Join).await
     });
     assert_eq!(conclusion.outcome, Outcome::CheckRefused, "{conclusion:?}");
-    assert!(conclusion.message.contains("gave up after 20s"), "{conclusion:?}");
+    assert!(conclusion.message.plain().contains("gave up after 20s"), "{conclusion:?}");
     assert!(!world.must_be_whole("a rival's learner"));
 
     let mut world = World::of("3.5.35", 3, Faults::none());
@@ -303,7 +308,10 @@ fn a_member_that_somebody_removes_is_not_added_again() {
     let world = World::of("3.5.35", 3, faults);
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::RolledBack, "{conclusion:?}\n{}", world.story());
-    assert!(conclusion.message.contains("was removed from the cluster by another operator or tool"), "{conclusion:?}");
+    assert!(
+        conclusion.message.plain().contains("was removed from the cluster by another operator or tool"),
+        "{conclusion:?}"
+    );
     assert_eq!(world.simulation.count(Op::AddLearner), 1);
     assert!(!world.must_be_whole("removed by a rival"));
 }
@@ -315,7 +323,7 @@ fn foreign_data_is_never_touched() {
     world.simulation.set_data_dir(NODE, foreign.clone());
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::CheckRefused);
-    assert!(conclusion.message.contains("holds somebody's photos"), "{conclusion:?}");
+    assert!(conclusion.message.plain().contains("holds somebody's photos"), "{conclusion:?}");
     assert_eq!(world.simulation.data_dir(NODE), foreign);
     assert!(world.simulation.mutations().is_empty());
 }
@@ -335,7 +343,7 @@ fn an_interrupt_undoes_and_a_second_one_leaves_it_resumable() {
         });
         assert!(matches!(conclusion.outcome, Outcome::Interrupted | Outcome::Joined), "{conclusion:?}");
         if world.unfinished() {
-            assert!(conclusion.hints.iter().any(|h| h.contains("runner resume")), "{conclusion:?}");
+            assert!(conclusion.hints.iter().any(|h| h.plain().contains("runner resume")), "{conclusion:?}");
             virtually(world.run(Operation::Resume));
         }
         world.must_be_whole(&format!("interrupted after {millis} ms"));

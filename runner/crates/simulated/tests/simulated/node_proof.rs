@@ -7,6 +7,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use runner_core::Problem;
 use runner_core::cluster::{Member, View};
+use runner_core::code::Code;
+use runner_core::message::Message;
 use runner_core::pipeline::{Conclusion, Failure, Finding, Newcomer, Operation, Platform, SuccessorNode};
 use runner_core::terms::Outcome;
 use runner_simulated::world::{VERSIONS, World, closed, virtually};
@@ -41,8 +43,8 @@ impl SuccessorNode for Node {
         self.pauses.load(Ordering::Relaxed)
     }
 
-    fn advise_repetition(&self) -> String {
-        "repeat the command".to_owned()
+    fn advise_repetition(&self) -> Message {
+        "repeat the command".into()
     }
 }
 
@@ -59,14 +61,19 @@ impl Platform for ControlPlane {
     }
 
     async fn check_departure(&self, _: &View, _: &Member) -> Vec<Finding> {
-        Vec::from_iter(self.0.blocks_departure.load(Ordering::Relaxed).then(closed))
+        Vec::from_iter(
+            self.0
+                .blocks_departure
+                .load(Ordering::Relaxed)
+                .then(|| Finding::error(Code::ApiEndpointWouldStop, "the endpoint needs the member")),
+        )
     }
 
     fn successor(&self) -> Option<Arc<dyn SuccessorNode>> {
         Some(self.0.clone())
     }
 
-    async fn objection(&self) -> Option<String> {
+    async fn objection(&self) -> Option<Message> {
         None
     }
 }

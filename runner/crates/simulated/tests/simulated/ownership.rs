@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use runner_core::cluster::Cluster as _;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Conclusion, DataDir, FromData, Interrupt, Operation, Verdict};
 use runner_core::terms::Outcome;
 use runner_simulated::{Fault, Faults, Incident, Moment, MutationKind, Op, When};
@@ -89,7 +90,7 @@ fn a_member_that_somebody_else_promoted_stays() {
                 } else {
                     assert_eq!(end.outcome, Outcome::Stuck, "{end:?}");
                     // The hint leads to the end of the run, and not in a circle.
-                    assert!(end.hints.iter().any(|hint| hint.contains("`runner resume`")), "{end:?}");
+                    assert!(end.hints.iter().any(|hint| hint.plain().contains("`runner resume`")), "{end:?}");
                     assert_eq!(world.run(Operation::Resume).await.outcome, Outcome::Joined);
                 }
             });
@@ -143,7 +144,7 @@ fn a_member_that_came_by_other_means_is_not_taken_for_an_add_without_an_answer()
         let world = world(3, Faults::none());
         let end = virtually(overtaken(&world, k, Moment::Before, operation)).expect("it died");
         assert_eq!(end.outcome, Outcome::Overtaken, "{end:?}\n{}", world.story());
-        assert!(end.message.contains("was never added"), "{end:?}");
+        assert!(end.message.plain().contains("was never added"), "{end:?}");
         world.others_are_whole().unwrap_or_else(|what| panic!("{what}\n{}", world.story()));
     }
 }

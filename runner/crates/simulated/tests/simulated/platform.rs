@@ -6,6 +6,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::cluster::{Member, MemberId, View};
+use runner_core::code::Code;
+use runner_core::message::Message;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Finding, Newcomer, Operation, Outcome, Platform, Replaced, Severity, SuccessorNode};
 use runner_simulated::world::{World, virtually};
 use runner_simulated::{Faults, Incident};
@@ -31,7 +34,7 @@ impl Platform for Nodes {
         vec![self.finding.clone()]
     }
 
-    async fn objection(&self) -> Option<String> {
+    async fn objection(&self) -> Option<Message> {
         None
     }
 
@@ -45,7 +48,8 @@ impl Platform for Nodes {
 }
 
 fn nodes(severity: Severity) -> Arc<Nodes> {
-    let finding = Finding { severity, code: "node-x".into(), message: "a node is ill".into(), remedy: None, member: None };
+    let finding =
+        Finding { severity, code: Code::NodeNotReady, message: "a node is ill".into(), remedy: None, member: None };
     Arc::new(Nodes { finding, joined: AtomicUsize::new(0) })
 }
 
@@ -55,7 +59,7 @@ fn what_the_platform_finds_counts_before_the_join_and_not_after_it() {
     world.with_platform(nodes(Severity::Error));
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::CheckRefused, "{conclusion:?}");
-    assert!(conclusion.message.contains("a node is ill") && world.simulation.mutations().is_empty());
+    assert!(conclusion.message.plain().contains("a node is ill") && world.simulation.mutations().is_empty());
 
     let mut world = World::of(VERSION, 3, Faults::none());
     let nodes = nodes(Severity::Warning);
@@ -92,7 +96,7 @@ fn a_worker_may_join_where_everybody_is_well() {
     let world = World::of(VERSION, 3, Faults::none());
     let conclusion = virtually(world.check_for_worker());
     assert_eq!(
-        (conclusion.outcome, conclusion.message.as_str()),
+        (conclusion.outcome, conclusion.message.plain().as_str()),
         (Outcome::Accepted, "the cluster is healthy enough for a worker to join")
     );
     // With one of five voters silent, a member may still join; a worker waits.
@@ -100,6 +104,6 @@ fn a_worker_may_join_where_everybody_is_well() {
     world.simulation.incident(Incident::Crash(world.simulation.voter(5)));
     let conclusion = virtually(world.check_for_worker());
     assert_eq!(conclusion.outcome, Outcome::CheckRefused, "{conclusion:?}");
-    assert!(conclusion.message.contains("4 of 5 voters are healthy"), "{conclusion:?}");
+    assert!(conclusion.message.plain().contains("4 of 5 voters are healthy"), "{conclusion:?}");
     assert!(world.simulation.mutations().is_empty() && world.simulation.lock_holder().is_none());
 }

@@ -4,15 +4,16 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use runner_core::event::EventKind;
-use runner_core::pipeline::{Finding, Operation, PluginFault, Verdict, Waiver};
+use runner_core::message::testing::Plain as _;
+use runner_core::pipeline::{Operation, PluginFault, PluginFinding, Verdict, Waiver};
 use runner_core::terms::{FaultKind, OnApprovalTimeout, Outcome, Severity, Step, VerdictKind};
 use runner_simulated::Faults;
 
 use runner_simulated::world::{World, virtually};
 
-fn error(code: &str) -> Finding {
+fn error(code: &str) -> PluginFinding {
     let message = format!("{code} is the case");
-    Finding { severity: Severity::Error, code: code.to_owned(), message, remedy: None, member: None }
+    PluginFinding { severity: Severity::Error, code: code.to_owned(), message, remedy: None, member: None }
 }
 
 fn waiver(code: &str, until: Option<&str>) -> Waiver {
@@ -130,7 +131,7 @@ fn a_waived_finding_is_told_and_does_not_refuse() {
     world.verdicts().waivers.lock().unwrap().push(waiver("too-old", None));
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::PluginRefused);
-    assert_eq!(conclusion.message, "test: too-new is the case; nothing was changed");
+    assert_eq!(conclusion.message.plain(), "test: too-new is the case; nothing was changed");
 }
 
 #[test]
@@ -168,8 +169,8 @@ fn a_learner_that_nobody_approves_may_be_left_and_resumed() {
         let conclusion = world.run(Operation::Join).await;
         assert_eq!(conclusion.outcome, Outcome::Stuck);
         let expected = "not approved within 5s: test: the moon is wrong; the learner stays, without a vote";
-        assert_eq!(conclusion.message, expected);
-        assert!(conclusion.hints[0].contains("`runner resume`"), "{conclusion:?}");
+        assert_eq!(conclusion.message.plain(), expected);
+        assert!(conclusion.hints[0].plain().contains("`runner resume`"), "{conclusion:?}");
         assert!(world.unfinished());
         assert_eq!(world.simulation.members().learners().count(), 1);
         assert_eq!(world.simulation.lock_holder(), None, "others need not wait for a run that is at rest");

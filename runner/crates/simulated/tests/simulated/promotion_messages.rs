@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use runner_core::cluster::Reason;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Conclusion, Operation, Verdict};
 use runner_core::terms::{OnApprovalTimeout, Outcome};
 use runner_simulated::world::{VERSIONS, World, virtually};
@@ -29,19 +30,19 @@ fn approval_timeout_offers_only_a_retry() {
         world.verdicts().promotion.lock().unwrap().extend(std::iter::repeat_n(later, 100));
     });
     assert_eq!(conclusion.outcome, Outcome::Stuck, "{conclusion:?}");
-    assert_eq!(conclusion.hints, [RETRY_HINT]);
+    assert_eq!(conclusion.hints.plain(), [RETRY_HINT]);
 }
 
 #[test]
 fn unverified_voter_offers_only_a_retry() {
     let conclusion = promote(|world| world.simulation.schedule(When::Call(Op::Promote, 1), Incident::CrashNewcomer));
-    assert!(conclusion.message.starts_with("the member is a voter, but could not be verified"), "{conclusion:?}");
-    assert_eq!(conclusion.hints, [RETRY_HINT]);
+    assert!(conclusion.message.plain().starts_with("the member is a voter, but could not be verified"), "{conclusion:?}");
+    assert_eq!(conclusion.hints.plain(), [RETRY_HINT]);
 }
 
 /// That advice names `runner start`, but for the other voters' nodes.
 #[test]
 fn lost_quorum_keeps_its_advice() {
     let conclusion = promote(|world| world.simulation.incident(Incident::Refuse(Op::MemberList, Reason::NoLeader)));
-    assert!(conclusion.hints.iter().any(|hint| hint.contains("bring voters back first")), "{conclusion:?}");
+    assert!(conclusion.hints.iter().any(|hint| hint.plain().contains("bring voters back first")), "{conclusion:?}");
 }

@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use runner_core::cluster::Reason;
+use runner_core::code::Code;
 use runner_core::event::EventKind;
 use runner_core::pipeline::{Operation, Verdict};
-use runner_core::refusal::Code;
 use runner_core::terms::Outcome;
 use runner_simulated::{Fault, Faults, Incident, MutationKind, Op, Simulation, When};
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Conclusion, Operation, Replaced};
 use runner_core::terms::Outcome;
 use runner_core::workflow::{Join, RemovalCondition, Role};
@@ -99,12 +100,12 @@ fn a_replacement_is_undone_as_far_as_possible_and_says_so() {
                 assert_eq!(conclusion.outcome, Outcome::Stuck, "{context}: {conclusion:?}");
             } else if promoted {
                 assert_eq!(conclusion.outcome, Outcome::Joined, "{context}: {conclusion:?}");
-                let said = conclusion.message.contains("stays a member");
+                let said = conclusion.message.plain().contains("stays a member");
                 assert_eq!(said, !gone(&world), "{context}: {conclusion:?}\n{}", world.story());
                 kept += usize::from(said);
             } else {
                 assert_eq!(conclusion.outcome, Outcome::RolledBackOnRequest, "{context}: {conclusion:?}");
-                let said = conclusion.message.contains("is no longer a member");
+                let said = conclusion.message.plain().contains("is no longer a member");
                 assert_eq!(said, gone(&world), "{context}: {conclusion:?}\n{}", world.story());
                 lost += usize::from(said);
             }
@@ -146,7 +147,7 @@ fn a_member_that_is_back_stays() {
         world.run(Operation::Join).await
     });
     assert_eq!(conclusion.outcome, Outcome::CheckRefused, "{conclusion:?}");
-    assert!(conclusion.message.contains("is running again"), "{conclusion:?}");
+    assert!(conclusion.message.plain().contains("is running again"), "{conclusion:?}");
     assert!(!gone(&world) && world.simulation.at_baseline());
 }
 
@@ -164,7 +165,7 @@ fn a_voter_replaces_nobody() {
         world.join_mut().replaces = Some(Replaced { member, first: false });
         let conclusion = virtually(world.run(Operation::Join));
         assert_eq!(conclusion.outcome, Outcome::CheckRefused, "{conclusion:?}");
-        assert!(conclusion.message.contains("is a voter already"), "{conclusion:?}");
+        assert!(conclusion.message.plain().contains("is a voter already"), "{conclusion:?}");
         assert_eq!(world.simulation.members().voters().count(), 4, "{}", world.story());
     }
 }
@@ -226,5 +227,5 @@ fn advice_to_leave_tells_the_old_node_from_a_successor_of_the_same_name() {
 
     assert_eq!(conclusion.outcome, Outcome::Joined, "{conclusion:?}");
     let advice = "next, run `runner leave` on the old node, https://node-3:2380, not on this one";
-    assert!(conclusion.hints[0].starts_with(advice), "{conclusion:?}");
+    assert!(conclusion.hints[0].plain().starts_with(advice), "{conclusion:?}");
 }

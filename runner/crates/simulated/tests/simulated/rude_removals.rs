@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use runner_core::cluster::{Member, quorum};
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::Operation;
 use runner_core::terms::Outcome;
 use runner_core::workflow::{Removal, RemovalCondition};
@@ -50,7 +51,7 @@ async fn removed(world: &World, run: &str, chosen: &Removal, dies: Option<u64>) 
         Some(call) => world.run_until_crash(Operation::Join, call, Moment::After).await?,
         None => world.run(Operation::Join).await,
     };
-    Some(if ended.outcome == Outcome::Removed { Ok(()) } else { Err((ended.outcome, ended.problem.message)) })
+    Some(if ended.outcome == Outcome::Removed { Ok(()) } else { Err((ended.outcome, ended.problem.message.plain())) })
 }
 
 /// Checks that only the chosen member is gone, and that what was said about it is true.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Operation, Verdict};
 use runner_core::terms::{OnApprovalTimeout, Outcome};
 use runner_core::workflow::{Initiator, Join, Role, Workflow};
@@ -85,7 +86,7 @@ fn a_refused_promotion_changes_nothing() {
     world.verdicts().promotion.lock().unwrap().push(Verdict::Reject { reason: "no".to_owned() });
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::PluginRefused, "{conclusion:?}");
-    assert!(conclusion.message.ends_with("no; nothing was changed"), "{conclusion:?}");
+    assert!(conclusion.message.plain().ends_with("no; nothing was changed"), "{conclusion:?}");
     assert!(!votes(&world, "refused") && world.simulation.lock_holder().is_none());
 }
 
@@ -98,7 +99,7 @@ fn a_promotion_without_approval_can_be_tried_again() {
     world.verdicts().promotion.lock().unwrap().push(Verdict::Wait { reason: "later".to_owned(), retry_after: None });
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::Stuck, "{conclusion:?}");
-    assert_eq!(conclusion.hints, ["`runner promote newcomer` tries again"]);
+    assert_eq!(conclusion.hints.plain(), ["`runner promote newcomer` tries again"]);
     assert!(!votes(&world, "not approved") && world.simulation.lock_holder().is_none());
 }
 
@@ -111,7 +112,7 @@ fn a_standby_learner_that_others_promote_is_a_voter() {
     world.choose(Workflow::Join(Join { role: Role::Standby, replaces: None }));
     world.plan_mut().run = "run-3".to_owned();
     let conclusion = virtually(world.run(Operation::Join));
-    assert_eq!((conclusion.outcome, conclusion.message.as_str()), (Outcome::Joined, "newcomer is a voter"));
+    assert_eq!((conclusion.outcome, conclusion.message.plain().as_str()), (Outcome::Joined, "newcomer is a voter"));
 }
 
 /// Whoever removes the learner meanwhile does not get a new one.

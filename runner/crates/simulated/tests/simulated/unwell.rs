@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use runner_core::cluster::{AlarmKind, Member, Reason, View};
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Conclusion, Operation, Replaced, plan_replacement};
 use runner_core::terms::Outcome;
 use runner_core::workflow::{Initiator, RemovalCondition, Role};
@@ -89,7 +90,7 @@ fn run_with_fault(world: &World, command: Command, fault: &[Incident], call: u64
         Outcome::Joined => has_joined && has_left != Some(false),
         Outcome::Removed => has_left == Some(true),
         Outcome::Stuck => !end.hints.is_empty(),
-        _ => (!has_joined && has_left != Some(true)) || end.message.contains("was requested"),
+        _ => (!has_joined && has_left != Some(true)) || end.message.plain().contains("was requested"),
     };
     assert!(is_true, "{}", context());
     end.outcome.exit_status() == 0
@@ -208,7 +209,7 @@ fn a_removal_that_strands_a_voter_or_relies_on_a_corrupt_one_is_refused() {
     relying.simulation.incident(Incident::Alarm(node(3), AlarmKind::Corrupt));
     for (world, cause) in [(stranding, "no connection to node-2"), (relying, "would depend on node-3")] {
         let end = run(&world);
-        assert!(end.message.contains(cause) && world.simulation.at_baseline(), "{end:?}");
+        assert!(end.message.plain().contains(cause) && world.simulation.at_baseline(), "{end:?}");
     }
 }
 
@@ -231,7 +232,10 @@ fn a_join_behind_a_firewall_ends_with_that_cause() {
     let world = prepare(Command::Join, VERSIONS[1], 3, 0);
     world.simulation.incident(Incident::BlockInbound(NODE.to_owned()));
     let end = run(&world);
-    assert!(end.message.contains("cannot connect to the learner's peer URL") && world.simulation.at_baseline(), "{end:?}");
+    assert!(
+        end.message.plain().contains("cannot connect to the learner's peer URL") && world.simulation.at_baseline(),
+        "{end:?}"
+    );
 }
 
 #[test]

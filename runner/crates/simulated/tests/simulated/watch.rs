@@ -8,6 +8,7 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 use runner_core::cluster::Reason;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Absent, Interrupt, JoinLock as _, NodeSource, Operation, Verdict};
 use runner_core::terms::Outcome;
 use runner_core::workflow::{Initiator, RemovalCondition, Role};
@@ -292,7 +293,7 @@ fn a_learner_takes_a_free_place_before_that_of_a_lost_voter() {
     // Another watcher had chosen it before the place became free.
     world.choose_promotion(Some(lost), Initiator::Watcher { max_voters: 5 });
     let conclusion = virtually(world.run(Operation::Join));
-    assert!(conclusion.message.contains("stays, as the cluster has 4 voters"), "{conclusion:?}");
+    assert!(conclusion.message.plain().contains("stays, as the cluster has 4 voters"), "{conclusion:?}");
     assert_eq!(world.simulation.members().voters().count(), 4);
 }
 
@@ -380,7 +381,11 @@ fn a_lost_voter_stays_if_it_came_back_for_a_moment() {
         simulation.incident(Incident::Crash(voter));
     };
     let (conclusion, ()) = virtually(async { tokio::join!(world.run(Operation::Join), reboots) });
-    assert!(conclusion.message.contains("may have been started since it was chosen"), "{conclusion:?}\n{}", world.story());
+    assert!(
+        conclusion.message.plain().contains("may have been started since it was chosen"),
+        "{conclusion:?}\n{}",
+        world.story()
+    );
     assert_eq!(world.simulation.members().voters().count(), 3);
 }
 
@@ -391,7 +396,7 @@ fn a_voter_stays_if_nobody_tells_whether_it_runs() {
     world.simulation.incident(Incident::Hide(vec![world.simulation.voter(3)]));
     world.simulation.incident(Incident::Refuse(Op::Metrics, Reason::Unreachable));
     let conclusion = virtually(world.run(Operation::Join));
-    assert!(conclusion.message.contains("do not tell whether it runs"), "{conclusion:?}\n{}", world.story());
+    assert!(conclusion.message.plain().contains("do not tell whether it runs"), "{conclusion:?}\n{}", world.story());
     assert_eq!(world.simulation.members().voters().count(), 3);
 
     let mut absent = Absent::new(Duration::ZERO);
@@ -425,7 +430,7 @@ fn a_lost_voter_stays_if_the_plugins_refuse_the_learner() {
     world.verdicts().promotion.lock().unwrap().push(Verdict::Reject { reason: "no".to_owned() });
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::PluginRefused, "{conclusion:?}");
-    assert!(conclusion.message.ends_with("no; nothing was changed"), "{conclusion:?}");
+    assert!(conclusion.message.plain().ends_with("no; nothing was changed"), "{conclusion:?}");
     assert_eq!(world.simulation.members().voters().count(), 3);
 }
 
@@ -441,7 +446,7 @@ fn one_learner_takes_the_place_of_one_lost_voter() {
     world.plan_mut().run = "run-3".to_owned();
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!(conclusion.outcome, Outcome::CheckRefused, "{conclusion:?}");
-    assert!(conclusion.message.contains("newcomer is a voter already"), "{conclusion:?}");
+    assert!(conclusion.message.plain().contains("newcomer is a voter already"), "{conclusion:?}");
     assert_eq!(world.simulation.members().voters().count(), 5, "{}", world.story());
 }
 

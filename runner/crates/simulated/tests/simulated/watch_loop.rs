@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use runner_core::cluster::{MemberId, Reason};
 use runner_core::event::EventKind;
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{JoinLock as _, Verdict};
 use runner_core::terms::{Outcome, Step};
 use runner_simulated::watch::{WatchLog, watch_until_promotion};
@@ -158,7 +159,7 @@ fn undecided_plugins_get_more_time_with_each_try_up_to_the_policys_limit() {
 
     let log = watch(&mut world, with_both_removals(wanted(4)));
 
-    let messages: Vec<_> = log.runs.iter().map(|run| run.message.as_str()).collect();
+    let messages: Vec<_> = log.runs.iter().map(|run| run.message.plain()).collect();
     assert_eq!(
         messages,
         [

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::cluster::{Cluster, MemberList, MemberStatus, Result};
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::Operation;
 use runner_core::terms::Outcome;
 use runner_simulated::overlay::{Overlaid, Overlay};
@@ -89,7 +90,7 @@ fn endpoints_of_two_clusters_are_refused() {
     }));
     let end = virtually(world.run(Operation::Join));
     assert_eq!(end.outcome, Outcome::CheckRefused, "{end:?}");
-    assert!(end.message.contains("the endpoints belong to two clusters"), "{end:?}");
+    assert!(end.message.plain().contains("the endpoints belong to two clusters"), "{end:?}");
     assert!(world.simulation.mutations().is_empty() && other.mutations().is_empty());
 }
 

@@ -4,8 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use runner_core::Problem;
-use runner_core::runner;
+use runner_core::{Problem, message, runner};
 
 use super::renew::{Inspection, NodeCertificate, REPLACE_CA_HINT};
 use super::served::is_served_at;
@@ -126,10 +125,10 @@ impl Entry {
         match is_served_at(certificate, url) {
             Ok(true) => self.served_at.push(url.to_owned()),
             Ok(false) => {
-                self.problems.push(Problem::new(format!("{url} serves another certificate than {path}")).hint(format!(
+                self.problems.push(Problem::new(format!("{url} serves another certificate than {path}")).hint(message!(
                     "check which file its etcd reads; a container that mounts the file instead of its directory needs a \
                      restart, once {} shows that the other members are healthy",
-                    runner!("status")
+                    runner!(Status)
                 )))
             }
             Err(error) => self.warnings.push(format!(

@@ -2,6 +2,9 @@
 
 use std::path::PathBuf;
 
+use runner_core::message;
+use runner_core::message::Message;
+
 use crate::TlsError;
 
 /// Why a `pki` folder cannot be used, in one sentence; [`hint`](Self::hint) says what to do.
@@ -88,16 +91,16 @@ pub enum PkiError {
 
 impl PkiError {
     /// Returns what to do about the error, in one sentence.
-    pub fn hint(&self) -> String {
+    pub fn hint(&self) -> Message {
         match self {
             Self::File(error) => error.hint(),
-            Self::Write { .. } => "give a directory that this user may write to".to_owned(),
-            Self::FilesNeeded { authorities, .. } => format!(
+            Self::Write { .. } => "give a directory that this user may write to".into(),
+            Self::FilesNeeded { authorities, .. } => message!(
                 "provide these files, or copy {} from another control-plane node: runner then creates the rest",
                 list(authorities)
             ),
             Self::KeyMissing { cert, .. } => {
-                format!(
+                message!(
                     "restore the key or, if the CA's key is on this node and runner starts the member, move {} away to get a new pair",
                     cert.display()
                 )
@@ -105,19 +108,19 @@ impl PkiError {
             Self::ForeignCertificate { .. } => {
                 "use a certificate signed by this cluster's CA or, if the CA's key is on this node and runner starts the member, move the certificate \
                  (not the CA) away: runner then creates a new one"
-                    .to_owned()
+                    .into()
             }
-            Self::NotNamed { cert, .. } => format!(
+            Self::NotNamed { cert, .. } => message!(
                 "give an address that the certificate names or, if the CA's key is on this node and runner starts the member, move {} away: runner \
                  then creates a new certificate",
                 cert.display()
             ),
-            Self::NotACa { .. } => "give the certificate of the CA itself, not one that it has signed".to_owned(),
+            Self::NotACa { .. } => "give the certificate of the CA itself, not one that it has signed".into(),
             Self::Refused { .. } => {
-                "let whoever runs this CA issue the node's certificates: runner uses those that exist".to_owned()
+                "let whoever runs this CA issue the node's certificates: runner uses those that exist".into()
             }
-            Self::BadName { .. } => "use ASCII host names".to_owned(),
-            Self::Make { .. } => "RSA, ECDSA (P-256, P-384) and Ed25519 CAs are supported".to_owned(),
+            Self::BadName { .. } => "use ASCII host names".into(),
+            Self::Make { .. } => "RSA, ECDSA (P-256, P-384) and Ed25519 CAs are supported".into(),
         }
     }
 }

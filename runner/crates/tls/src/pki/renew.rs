@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use jiff::Timestamp;
-use runner_core::runner;
+use runner_core::message::Message;
 use runner_core::text::quote_for_shell;
-use runner_core::{Problem, clock};
+use runner_core::{Problem, clock, message, runner};
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use x509_parser::extensions::ParsedExtension;
 use x509_parser::prelude::X509Certificate;
@@ -63,11 +63,11 @@ pub fn list_certificates(pki: &Pki) -> Vec<NodeCertificate> {
 }
 
 /// Says how to renew the certificate in this file on this node, by who has issued it.
-pub fn advise_renewal(path: &Path) -> String {
+pub fn advise_renewal(path: &Path) -> Message {
     let is_own = || Some(read_own_usage(&pem::parse(pem::certificates(path).ok()?.first()?, path).ok()?).is_some());
     match is_own() {
-        Some(true) => format!("run {} on this node", runner!("certs renew")),
-        _ => advise_foreign_renewal(path),
+        Some(true) => message!("run {} on this node", runner!(CertsRenew)),
+        _ => advise_foreign_renewal(path).into(),
     }
 }
 

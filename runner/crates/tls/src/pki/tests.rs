@@ -3,6 +3,8 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
+use runner_core::message::testing::Plain as _;
+
 use super::*;
 
 fn node(ip: &str) -> NodeNames {
@@ -116,7 +118,7 @@ fn without_the_ca_key_the_missing_files_are_named() {
     let error = empty.issue_node(&node("10.0.0.1")).unwrap_err();
     let PkiError::FilesNeeded { files, .. } = &error else { panic!("{error}") };
     assert_eq!(files.len(), 5, "{error}");
-    assert!(error.hint().contains("other/etcd/ca.key"), "{}", error.hint());
+    assert!(error.hint().plain().contains("other/etcd/ca.key"), "{}", error.hint().plain());
     assert!(!empty.dir().exists(), "a refusal leaves nothing behind");
 }
 
@@ -237,5 +239,5 @@ fn a_distribution_names_the_files_and_may_have_a_ca_for_peers() {
     let PkiError::FilesNeeded { files, .. } = &error else { panic!("{error}") };
     assert_eq!(files[0], pki.peer().0);
     // With the servers' CA alone, runner could not create it.
-    assert!(error.hint().contains("etcd/peer-ca.key"), "{}", error.hint());
+    assert!(error.hint().plain().contains("etcd/peer-ca.key"), "{}", error.hint().plain());
 }

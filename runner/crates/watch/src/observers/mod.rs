@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use runner_core::Problem;
 use runner_core::change::Occasion;
 use runner_core::cluster::{MemberId, MemberList};
+use runner_core::message::Message;
 use tokio::sync::mpsc;
 use tokio::sync::watch::{Receiver, Sender};
 
@@ -70,8 +71,8 @@ impl Observer<'_> {
         (self.report)(event);
     }
 
-    pub(crate) fn say(&self, text: String) {
-        self.report(WatchEvent::Message(text));
+    pub(crate) fn say(&self, text: impl Into<Message>) {
+        self.report(WatchEvent::Message(text.into()));
     }
 }
 
@@ -82,7 +83,8 @@ pub(crate) async fn observe<H: Host>(host: &H, observer: &Observer<'_>, policy: 
     let get_keys = || Arc::clone(&policy.current.borrow().keys);
     let (voter_news, untold) = mpsc::unbounded_channel();
     let unrecorded = Sender::default();
-    let alerts = alert::Alerts { observer, load: &for_alerts, cluster: host.get_name() };
+    let alerts =
+        alert::Alerts { observer, load: &for_alerts, renderer: host.get_outside_renderer(), cluster: host.get_name() };
 
     tokio::select! {
         biased;

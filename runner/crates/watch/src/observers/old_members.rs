@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use runner_core::diagnosis::{Fact, OldMembers, RecoveryClient, describe_old};
-use runner_core::runner;
+use runner_core::{message, runner};
 use tokio::time::sleep;
 
 use super::{Observer, Sighting};
@@ -34,9 +34,9 @@ pub(super) async fn follow(observer: &Observer<'_>) -> Infallible {
             let running = Box::pin(old.find_running(&*cluster)).await;
             let names: Vec<_> = running.iter().map(|found| describe_old(&found.member)).collect();
             for name in names.iter().filter(|name| !told.contains(*name)) {
-                observer.say(format!(
+                observer.say(message!(
                     "an etcd runs at the address of {name}, which a recovery has left behind, and may be a second cluster; run {}",
-                    runner!("status")
+                    runner!(Status)
                 ));
             }
             observer.report(WatchEvent::OldMembers(OldMemberCount { left: old.list().len(), running: names.len() }));

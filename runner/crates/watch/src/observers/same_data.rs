@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use runner_core::cluster::View;
 use runner_core::cluster::same_data::{Agreement, compare_voters};
-use runner_core::runner;
+use runner_core::{message, runner};
 use tokio::time::sleep;
 
 use super::{Observer, Sighting};
@@ -28,7 +28,7 @@ pub(super) async fn follow(observer: &Observer<'_>) -> Infallible {
 
         let is_different = agreement != Agreement::Same;
         if is_different && !was_different {
-            observer.say(format!("the voters have different data or different member lists; run {}", runner!("status")));
+            observer.say(message!("the voters have different data or different member lists; run {}", runner!(Status)));
         }
         observer.report(WatchEvent::DataDiffers(is_different));
         was_different = is_different;

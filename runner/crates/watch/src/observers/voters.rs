@@ -9,6 +9,8 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use runner_core::change::{Notice, VoterNews};
 use runner_core::cluster::{Cluster, Member, MemberId, MemberList, quorum};
+use runner_core::message;
+use runner_core::message::Message;
 use runner_core::overload::MAX_LATENESS;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
@@ -138,12 +140,12 @@ impl LostVoters {
     }
 
     /// Returns a line for each voter whose reason has changed. A `common` one beats the voters' own.
-    fn explain(&mut self, common: Option<&Obstacle>, own: &BTreeMap<MemberId, Obstacle>) -> Vec<String> {
+    fn explain(&mut self, common: Option<&Obstacle>, own: &BTreeMap<MemberId, Obstacle>) -> Vec<Message> {
         let mut lines = Vec::new();
         for (id, (voter, told)) in &mut self.0 {
             let obstacle = common.or(own.get(id)).unwrap_or(&Obstacle::Unreadable);
             if told.as_ref() != Some(obstacle) {
-                lines.push(format!("{} is not replaced: {obstacle}", voter.label()));
+                lines.push(message!("{} is not replaced: {}", voter.label(), obstacle.describe()));
                 *told = Some(obstacle.clone());
             }
         }

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use runner_core::message;
 use runner_core::pipeline::{Failure, Outcome};
 use runner_host as plugins;
 use runner_host::PluginSource;
@@ -60,7 +61,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     let played = play.all(args.megabytes).await;
     let stage = play.over().await;
     if args.keep && !undo.is_cancelled() {
-        context.printer.say(&stage.how_to_go_on());
+        context.say(stage.how_to_go_on());
         stage.leave();
         return played;
     }
@@ -68,7 +69,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
         (Ok(()), played) => played,
         (Err(uncleaned), Ok(_)) => Err(uncleaned),
         (Err(uncleaned), Err(first)) => {
-            let more = format!("the cleanup failed, too: {}", uncleaned.message);
+            let more = message!("the cleanup failed, too: {}", uncleaned.message);
             Err(first.with_outcome(Outcome::Stuck).hint(more))
         }
     }

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use runner_core::cluster::View;
+use runner_core::message;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Interrupt, Outcome};
 use tokio_util::sync::CancellationToken;
 
@@ -83,7 +85,7 @@ impl<'a> Play<'a> {
         };
         let found = self.read_back().await?;
         let summary = Summary { megabytes, before: before.list(), after: after.list(), joins, writes, found };
-        problems.extend(summary.problems());
+        problems.extend(summary.problems().into_iter().map(Message::from));
         let printer = self.context.printer;
         printer.say("");
         let text = match self.context.global.output {
@@ -94,7 +96,7 @@ impl<'a> Play<'a> {
         if problems.is_empty() {
             Ok(ExitStatus::Success)
         } else {
-            Err(Failure::new(Outcome::RolledBack, problems.join("; ")))
+            Err(Failure::new(Outcome::RolledBack, Message::join(&problems, "; ")))
         }
     }
 
@@ -138,7 +140,7 @@ impl<'a> Play<'a> {
     }
 
     /// Runs a join that must be refused. Returns also a sentence for each thing that went wrong.
-    async fn join_refused(&mut self) -> Result<(Join, Vec<String>), Failure> {
+    async fn join_refused(&mut self) -> Result<(Join, Vec<Message>), Failure> {
         let node = self.stage.add_node()?;
         let before = self.view().await?;
         let (status, join) = self.join(&node, Plot::Refusal, Messages::Shown).await?;
@@ -149,10 +151,10 @@ impl<'a> Play<'a> {
                 .push(ended(&format!("join of {}, which a plugin should have refused,", node.name), status).problem.message);
         }
         if before.list() != after.list() {
-            problems.push(format!("the member list is not the same as before the refused join of {}", node.name));
+            problems.push(message!("the member list is not the same as before the refused join of {}", node.name));
         }
         if node.data_dir().exists() {
-            problems.push(format!("{} still exists", node.data_dir().display()));
+            problems.push(message!("{} still exists", node.data_dir().display()));
         }
         Ok((join, problems))
     }

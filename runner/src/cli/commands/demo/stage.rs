@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use futures::future::join_all;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_etcd::EtcdCluster;
 use runner_launch::{MemberConfig, ProcessConfig};
 use runner_node::member::process::end_demo_member;
@@ -102,14 +103,14 @@ impl Stage {
     }
 
     /// Explains how to use the cluster after the demo, and how to end it.
-    pub(super) fn how_to_go_on(&self) -> String {
-        let Some(first) = self.nodes.first() else { return "nothing was started".to_owned() };
+    pub(super) fn how_to_go_on(&self) -> Message {
+        let Some(first) = self.nodes.first() else { return "nothing was started".into() };
         let members = self.nodes.iter().filter(|node| node.data_dir().exists());
         let endpoints: Vec<String> = members.map(Node::client_url).collect();
         let tls = ClientTls::from_pki_dir(&first.pki());
         let path = |path: Option<PathBuf>| runner_core::text::quote_for_shell(&path.unwrap_or_default().to_string_lossy());
         let folder = path(Some(self.folder().to_owned()));
-        format!(
+        message!(
             "\nThe cluster keeps running. To use it with etcdctl and {}:\n\
              \x20   export ETCDCTL_API=3 ETCDCTL_ENDPOINTS={}\n\
              \x20   export ETCDCTL_CACERT={}\n\
@@ -117,7 +118,7 @@ impl Stage {
              \x20   export ETCDCTL_KEY={}\n\
              To stop it and remove its files:\n\
              \x20   pkill -KILL -f -- --data-dir={folder}/; rm -r {folder}",
-            runner!("status"),
+            runner!(Status),
             endpoints.join(","),
             path(tls.ca),
             path(tls.cert),
@@ -140,7 +141,7 @@ impl Stage {
         let stopped = join_all(stops).await;
         if let Some(error) = stopped.into_iter().find_map(Result::err) {
             let mut failure = error.into_failure(Outcome::Stuck);
-            failure.hints.push(format!("its files are still in {}", self.folder().display()));
+            failure.hints.push(message!("its files are still in {}", self.folder().display()));
             let _ = self.folder.keep();
             return Err(failure);
         }

@@ -1,7 +1,7 @@
 //! The explanations of exit statuses and of findings' codes.
 
 use runner_core::cluster::remedy::{NewNode, list_steps_for_down_member};
-use runner_core::printed_command::render_plainly;
+use runner_core::message::{PrintedCommand, Renderer};
 use serde::Serialize;
 use toml_edit::Document;
 
@@ -26,6 +26,19 @@ pub(super) struct Explanation {
     pub(super) next_step: String,
     /// Paragraphs about rare cases.
     pub(super) details: Vec<String>,
+}
+
+/// Spells commands as the built-in explanations do.
+struct ManualSpelling;
+
+impl Renderer for ManualSpelling {
+    fn spell(&self, command: &PrintedCommand) -> String {
+        command.spell("runner", "")
+    }
+
+    fn conceal(&self, text: String) -> String {
+        text
+    }
 }
 
 /// Returns all explanations, topic by topic. Their commands begin with `program`.
@@ -55,6 +68,7 @@ pub(super) fn list_explanations(program: &str) -> Vec<Explanation> {
 
 fn describe_down_member() -> String {
     let steps = list_steps_for_down_member(None, NewNode::Other(None));
-    let sentences = steps.iter().map(|step| format!("{}{}.", step[..1].to_uppercase(), render_plainly(&step[1..])));
+    let sentences =
+        ManualSpelling.render_all(&steps).into_iter().map(|step| format!("{}{}.", step[..1].to_uppercase(), &step[1..]));
     sentences.collect::<Vec<_>>().join(" ")
 }

@@ -1,10 +1,10 @@
 //! `runner explain`
 
+use runner_core::message::Renderer as _;
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::printed_command::PrintedCommand;
-use runner_core::runner;
 use runner_core::terms::Word;
 use runner_core::text::one_line;
+use runner_core::{message, runner};
 use runner_node::member::installer::Installer;
 use runner_report::text::wrap;
 
@@ -34,10 +34,10 @@ pub(crate) fn run(args: &Args, context: &Context) -> CommandResult {
     let program = context.defaults.get_program_name();
     let mut all = list_explanations(program);
     if let Some(installer) = Installer::detect(&context.defaults) {
-        context.commands.defer_to(installer);
+        context.renderer.defer_to(installer);
     }
-    for command in [runner!("replace MEMBER"), runner!("start")].map(PrintedCommand::elsewhere) {
-        let (plain, adapted) = (command.spell(program, ""), context.commands.complete(&command.to_string()));
+    for command in [runner!(Replace, "MEMBER").on_new_node(), runner!(Start).elsewhere()] {
+        let (plain, adapted) = (command.spell(program, ""), context.renderer.spell(&command));
         all.iter_mut().for_each(|explanation| explanation.next_step = explanation.next_step.replace(&plain, &adapted));
     }
     let chosen = args.code.as_deref().map(|word| find(&all, word)).transpose()?;
@@ -72,9 +72,9 @@ fn find<'a>(all: &'a [Explanation], word: &str) -> Result<&'a Explanation, Failu
     } else if let Some(longer) = all.iter().find(|known| known.code.ends_with(&format!("-{code}"))) {
         failure = failure.hint(format!("did you mean {}?", longer.code));
     }
-    Err(failure.hint(format!(
+    Err(failure.hint(message!(
         "your own rules and plugins choose their own codes, so look in your policy; {} lists the built-in ones",
-        runner!("explain").elsewhere()
+        runner!(Explain).elsewhere()
     )))
 }
 

@@ -3,7 +3,8 @@ use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
+use runner_core::message::testing::Plain as _;
 
 use super::*;
 
@@ -30,12 +31,7 @@ const SKIPPED_PATHS: [&str; 4] = ["tests", "simulat", "fixture.rs", "devkit"];
 /// A file with one of these may make findings, so each of its strings in kebab-case counts as a code.
 const SIGNS_OF_FINDINGS: [&str; 6] = ["Finding", "Cause::", "Blocker", "warn(", "warn_once(", "fn code("];
 /// The strings in those files that are no codes, such as flags and steps.
-const OTHER_WORDS: &str = "data-dir quota-backend-bytes election-timeout heartbeat-interval auth-token-ttl auto-compaction-mode auto-compaction-retention bcrypt-cost \
-    cipher-suites compaction-batch-limit compaction-sleep-interval corrupt-check-time grpc-keepalive-interval grpc-keepalive-min-time \
-    grpc-keepalive-timeout max-concurrent-streams max-learners max-request-bytes max-txn-ops pre-vote snapshot-catchup-entries snapshot-count \
-    bind-address etcd-arg log-file plugin-settings secure-port tls-max-version tls-min-version watch-progress-notify-interval \
-    advertise-address after-removal auto-restart config-file content-type corrupt-check dry-run etcd-servers for-other-node go-back healthcheck-client if-present \
-    ignore-api-endpoint ignore-newer is kubeadm-join log-outputs override-policy password-file pki-dir rolled-back run-started start-member state-dir";
+const OTHER_WORDS: &str = "content-type healthcheck-client is rolled-back run-started start-member";
 /// What stands before a code of one word.
 const CODE_OPENINGS: [&str; 7] = [
     "code:",
@@ -66,11 +62,11 @@ fn read_sources(path: &str) -> Vec<String> {
     names.flat_map(|name| read_sources(&format!("{path}/{name}"))).collect()
 }
 
-/// Returns the code of the product and of its built-in plugins.
-fn read_product() -> Vec<String> {
+/// Returns the code of the built-in plugins, whose codes are strings.
+fn read_plugins() -> Vec<String> {
     let components = fs::read_dir(find_root().join("plugins/builtin")).unwrap().map(|entry| entry.unwrap().path());
     let plugins = components.map(|path| format!("plugins/{}/src", path.file_stem().unwrap().display()));
-    plugins.chain(["runner/src".to_owned(), "runner/crates".to_owned()]).flat_map(|path| read_sources(&path)).collect()
+    plugins.flat_map(|path| read_sources(&path)).collect()
 }
 
 fn find_codes(source: &str) -> Vec<&str> {
@@ -87,18 +83,23 @@ fn find_codes(source: &str) -> Vec<&str> {
 
 #[test]
 fn every_code_has_an_explanation_and_none_is_left_over() {
-    let (sources, mut all) = (read_product(), list_explanations("runner"));
+    let (sources, mut all) = (read_plugins(), list_explanations("runner"));
     all.retain(|entry| entry.topic != ETCD_TOPIC);
     let explained: BTreeSet<&str> = all.iter().map(|entry| entry.code.as_str()).collect();
     assert_eq!(explained.len(), all.len(), "a code has two entries");
 
-    let of_refusals = Code::ALL.iter().map(|code| code.name());
-    let used: BTreeSet<&str> = sources.iter().flat_map(|source| find_codes(source)).chain(of_refusals).collect();
+    let own = Code::ALL.iter().map(|code| code.name());
+    let used: BTreeSet<&str> = sources.iter().flat_map(|source| find_codes(source)).chain(own).collect();
     let missing: Vec<_> = used.difference(&explained).collect();
     assert!(missing.is_empty(), "add these to codes.toml, or to OTHER_WORDS if they are no codes: {missing:?}");
     // The rule engines have their own names as default codes.
     let unused: Vec<_> = explained.difference(&used).filter(|code| code.parse::<u8>().is_err()).collect();
     assert_eq!(unused, [&"cel", &"rego"]);
+
+    let product = [read_sources("runner/src"), read_sources("runner/crates")].concat();
+    for code in Code::ALL {
+        assert!(product.iter().any(|source| source.contains(&format!("Code::{code:?}"))), "nothing reports {code}");
+    }
 }
 
 /// A `Failure` is released with open fields, so only this keeps a guard from making a refusal without the type that demands a code.
@@ -157,10 +158,10 @@ fn a_code_is_found_as_a_run_prints_it() {
     What to do: Run `acme status`. It tells whether the voters are down, or only out
     of this machine's reach.
     ");
-    assert_eq!(find(&all, "no-qourum").unwrap_err().hints[0], "did you mean no-quorum?");
+    assert_eq!(find(&all, "no-qourum").unwrap_err().hints[0], "did you mean no-quorum?".into());
     for unknown in ["", "99", "my-own-rule", "\u{1b}[2J"] {
         let failure = find(&all, unknown).unwrap_err();
-        assert!(failure.hints.len() == 1 && !failure.message.contains('\u{1b}'), "{failure:?}");
+        assert!(failure.hints.len() == 1 && !failure.message.plain().contains('\u{1b}'), "{failure:?}");
     }
 }
 

@@ -34,7 +34,7 @@ fn text(plan: &Plan, standby: bool) -> String {
 pub(super) fn typed_words(context: &Context) -> impl Iterator<Item = String> {
     let words = respell_verbosity(std::env::args_os()).into_iter().map(|word| word.to_string_lossy().into_owned());
     let words: Vec<String> = words.skip_while(|word| word != "kubeadm-join").collect();
-    let untyped = context.commands.list_untyped(&words);
+    let untyped = context.renderer.list_untyped(&words);
     let labels = spell_labels_variable().filter(|flag| !words.contains(flag));
     words.into_iter().chain(untyped).chain(labels)
 }

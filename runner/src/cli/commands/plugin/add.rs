@@ -1,6 +1,6 @@
 //! `runner plugin add`: fetch, verify, show, accept.
 
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_supply::{Candidate, Difference, Digest, Entry, FetchSpec, Source, SupplyError};
 
 use crate::cli::args::store::{KeyArgs, RegistryArgs, StoreArgs, progress, show};
@@ -45,15 +45,15 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         let difference = Difference { old, new: entry };
         if entry.is_other_version_of(old) {
             context.printer.say(difference.to_string().trim_end());
-            let text = format!(
+            let text = message!(
                 "{} is accepted beside {}, for policies that name it\nthe name {} stands for the earlier one until {}",
                 entry.source,
                 old.source,
                 entry.name,
-                runner!("plugin update {} {}", entry.name, entry.source)
+                runner!(PluginUpdate, entry.name, entry.source)
             );
             change.accept_other_version(&candidate)?;
-            show(context, &context.commands.complete(&text), entry);
+            show(context, &context.render(&text), entry);
             return Ok(ExitStatus::Success);
         }
         if !only_signature_differs(old, entry) {
@@ -69,7 +69,12 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         Some(signer) => format!("It is signed by {}.", signer.key),
         None => "No signature was required.".to_owned(),
     };
-    let text = format!("{}\n{signer}\n{} is accepted: {}", candidate.description, entry.name, store.path().display());
+    let text = format!(
+        "{}\n{signer}\n{} is accepted: {}",
+        candidate.description.render_text(&context.renderer),
+        entry.name,
+        store.path().display()
+    );
     show(context, &text, entry);
     Ok(ExitStatus::Success)
 }

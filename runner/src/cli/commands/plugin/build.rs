@@ -32,8 +32,8 @@ pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
     let built = authoring::build(&project, &place, args.offline, context.defaults.plugin_cache().as_deref(), &say)
         .map_err(Failure::bad_input)?;
     let shown = match context.global.output {
-        Output::Text => built.to_string(),
-        Output::Json => serde_json::to_string_pretty(&built).unwrap_or_default(),
+        Output::Text => built.description.render_text(&context.renderer),
+        Output::Json => format!("{:#}", built.description.render_json(&context.renderer)),
     };
     printer.say(&format!(
         "built in {:.1} s, compiled in {:.1} s; the compiled code is cached",

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use runner_config::policy::PolicyFile;
 use runner_core::pipeline::Failure;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_policy::bundled::list_needs;
 use runner_policy::paths::absolute;
 use runner_report::human::bytes;
@@ -44,7 +44,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     };
     if names.is_empty() && args.policy.is_none() {
         return Err(Failure::bad_input("no plugin is accepted, so there is nothing to bundle")
-            .hint(format!("accept one with {}", runner!("plugin add SOURCE"))));
+            .hint(message!("accept one with {}", runner!(PluginAdd, "SOURCE"))));
     }
     let (digest, size) = bundle.write(&args.file)?;
     let text = format!(

@@ -38,9 +38,14 @@ pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
         about.version = Some(format!("that of runner {}", env!("CARGO_PKG_VERSION")));
     }
     let shown = match context.global.output {
-        Output::Text => format!("{description}{}{}", render_about(&about), manual.map(render_manual).unwrap_or_default()),
+        Output::Text => format!(
+            "{}{}{}",
+            description.render_text(&context.renderer),
+            render_about(&about),
+            manual.map(render_manual).unwrap_or_default()
+        ),
         Output::Json => {
-            let mut document = serde_json::json!(description);
+            let mut document = description.render_json(&context.renderer);
             document["about"] = serde_json::json!(about);
             if let Some(manual) = manual {
                 document["manual"] = manual.into();

@@ -1,6 +1,7 @@
 //! `runner plugin list`
 
-use runner_core::runner;
+use runner_core::message::Message;
+use runner_core::{message, runner};
 use runner_host::Builtin;
 use runner_supply::{Entry, Store};
 
@@ -31,21 +32,21 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
     let others = lock.list_other_versions();
     if args.other_versions {
         let text = if others.is_empty() {
-            "no other version is accepted".to_owned()
+            Message::from("no other version is accepted")
         } else {
             table(others, context.printer.stdout.width)
         };
-        show(context, &text, &others);
+        show(context, &context.render(&text), &others);
         return Ok(ExitStatus::Success);
     }
-    show(context, &table(lock.entries(), context.printer.stdout.width), &lock.entries());
+    show(context, &context.render(&table(lock.entries(), context.printer.stdout.width)), &lock.entries());
     // On stderr, because scripts take every row of stdout for an accepted plugin.
     if context.global.output == Output::Text {
         if !others.is_empty() {
-            let text = format!("\nfurther versions are accepted; {} lists them", runner!("plugin list --other-versions"));
-            context.printer.say(&context.commands.complete(&text));
+            let text = message!("\nfurther versions are accepted; {} lists them", runner!(PluginList, "--other-versions"));
+            context.say(text);
         }
-        context.printer.say(&format!("\nbuilt in ({} shows the settings):", runner!("plugin inspect builtin:NAME")));
+        context.say(message!("\nbuilt in ({} shows the settings):", runner!(PluginInspect, "builtin:NAME")));
         Builtin::all().iter().for_each(|builtin| context.printer.say(&format!("  {}", builtin.source())));
     }
     Ok(ExitStatus::Success)
@@ -65,13 +66,13 @@ fn show_builtins(context: &Context) {
     show(context, &lines.join("\n"), &entries);
 }
 
-fn table(entries: &[Entry], width: Option<usize>) -> String {
+fn table(entries: &[Entry], width: Option<usize>) -> Message {
     if entries.is_empty() {
-        return format!("no plugin is accepted yet; add one with {}", runner!("plugin add SOURCE"));
+        return message!("no plugin is accepted yet; add one with {}", runner!(PluginAdd, "SOURCE"));
     }
     let signer = |entry: &Entry| entry.signer.as_ref().map_or_else(|| "-".to_owned(), |signer| signer.key.short());
     let row = |entry: &Entry| {
         [entry.name.clone(), entry.digest.short(), entry.contract.clone(), signer(entry), entry.source.clone()]
     };
-    align(["NAME", "DIGEST", "CONTRACT", "SIGNED BY", "SOURCE"], entries.iter().map(row), width).join("\n")
+    align(["NAME", "DIGEST", "CONTRACT", "SIGNED BY", "SOURCE"], entries.iter().map(row), width).join("\n").into()
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use runner_core::pipeline::Failure;
-use runner_core::{runner, user_file};
+use runner_core::{message, runner, user_file};
 use runner_devkit::recording;
 use runner_devkit::recording::{Recorded, RecordedPlugin, Recording, read, replay, scenarios};
 use runner_host::{Builtin, StandalonePlugin, digest_of};
@@ -126,7 +126,7 @@ fn find(state: &StateArgs, run: &str, context: &Context) -> Result<PathBuf, Fail
             Err(Failure::bad_input(format!("several recorded runs begin with {run}")).hint("give more of the id"))
         }
         (None, None, _) => Err(Failure::bad_input(format!("there is no recorded run {run} in {}", state.path.display()))
-            .hint(format!("{} lists the recorded runs", runner!("plugin replay")))),
+            .hint(message!("{} lists the recorded runs", runner!(PluginReplay)))),
     }
 }
 
@@ -168,14 +168,14 @@ fn components(
         if Builtin::find(&plugin.path).is_some() {
             let source = plugin.path.clone();
             context
-                .print_warning(&format!("the run has kept no copy of its {}, so this version's is asked", source.display()));
+                .print_warning(format!("the run has kept no copy of its {}, so this version's is asked", source.display()));
             return Ok((plugin, source));
         }
         let another = format!("try another component with --plugin {}=FILE", plugin.name);
         let gone = |e: &str| {
             Failure::bad_input(format!("the component of {} cannot be read: {e}", plugin.name)).hint(another.clone())
         };
-        let digest = digest_of(&plugin.path).map_err(|e| gone(&e.message))?;
+        let digest = digest_of(&plugin.path).map_err(|e| gone(&e.message.quote()))?;
         let (then, path) = (&plugin.digest, plugin.path.display());
         Err(Failure::bad_input(format!(
             "the component of {} has changed: {path} was {then} in the run and is now {digest}",
@@ -214,7 +214,7 @@ async fn ask_again(
         outcomes.calls += 1;
         let differences = match replay(&loaded, call).await {
             Ok(replayed) => replayed.differences,
-            Err(refused) => vec![refused.message],
+            Err(refused) => vec![refused.message.quote()],
         };
         if !differences.is_empty() {
             let (question, now) = (call.question.name(), call.now.to_string());

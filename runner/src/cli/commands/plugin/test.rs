@@ -58,7 +58,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let test_forever = async {
         loop {
             if let Err(failure) = args.once(context).await {
-                context.printer.print_error(&failure.message, &failure.hints);
+                context.renderer.print_error(&failure, context.printer);
             }
             context.printer.say("waiting for changes; press Ctrl-C to stop");
             changes.next().await;
@@ -102,7 +102,7 @@ impl Args {
         let plugin = self.plugin(context).await?;
         let mut reports = Vec::new();
         for (file, scenario) in &found {
-            let mut report = scenario::play(scenario, file, &plugin).await;
+            let mut report = scenario::play(scenario, file, &plugin, &context.renderer).await;
             if let Some(what) = entry.as_ref().and_then(|entry| explain_unasked(entry, scenario, &plugin)) {
                 report.differences.insert(0, Difference { what, expected: Vec::new(), got: Vec::new() });
                 report.passed = false;

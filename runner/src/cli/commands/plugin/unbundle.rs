@@ -51,7 +51,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     }
     let (changed, new) = sort(&loaded.candidates, change.lock());
     for candidate in &new {
-        context.printer.say(candidate.description.to_string().trim_end());
+        context.printer.say(candidate.description.render_text(&context.renderer).trim_end());
     }
     for (old, candidate) in &changed {
         context.printer.say(Difference { old, new: &candidate.entry }.to_string().trim_end());

@@ -1,6 +1,6 @@
 //! `runner plugin update`: fetch again, show the difference, ask.
 
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_supply::{Candidate, Difference, Digest, FetchSpec, Source, SupplyError};
 
 use super::add::only_signature_differs;
@@ -71,11 +71,12 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     change.accept(std::slice::from_ref(&candidate))?;
     show(context, &format!("{} is accepted: {}", new.name, new.digest), new);
     if new.digest != old.digest {
-        let command = runner!("plugin remove {} --other-versions", old.name);
-        let text = format!(
-            "a policy that names the earlier version by its digest, or by a tag that has not moved, still gets it, until {command}"
+        let command = runner!(PluginRemove, old.name, "--other-versions");
+        let text = message!(
+            "a policy that names the earlier version by its digest, or by a tag that has not moved, still gets it, until {}",
+            command
         );
-        context.printer.say(&context.commands.complete(&text));
+        context.say(text);
     }
     Ok(ExitStatus::Success)
 }

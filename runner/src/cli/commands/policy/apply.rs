@@ -7,7 +7,7 @@ use runner_core::change::ChangeKind;
 use runner_core::pipeline::Failure;
 use runner_core::policy_keys::StoredPolicy;
 use runner_core::terms::Word as _;
-use runner_policy::cluster_policies::{explain_missing_grant, pack};
+use runner_policy::cluster_policies::{advise_signing_for_grants, pack};
 use runner_policy::paths::absolute;
 use runner_policy::rehearsal::Rehearsal;
 use runner_policy::signed::PolicySupply;
@@ -76,7 +76,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     difference.lines().for_each(|line| printer.say_verbatim(&printer.stderr.style.clean(line)));
 
     let rehearsal = Box::pin(own.rehearse(&inquiry, &editor.view, &after, false, args.at, context)).await;
-    rehearsal.iter().flat_map(Rehearsal::render).for_each(|line| printer.say(&printer.stderr.style.clean(&line)));
+    rehearsal.iter().flat_map(Rehearsal::describe).for_each(|line| context.say_cleaned(line));
     let unmet = rehearsal.iter().filter_map(|rehearsal| rehearsal.unmet.clone());
     rehearsal
         .iter()
@@ -102,6 +102,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         }
     };
     let changed = is_new && !args.dry_run;
+    let rehearsal = rehearsal.map(|rehearsal| rehearsal.render_json(&context.renderer));
     let mut document = json!({ "policy": id, "changed": changed, "difference": difference, "rehearsal": rehearsal });
     if let Some(artifact) = &stored.artifact {
         document["artifact"] = json!(artifact);
@@ -121,7 +122,8 @@ async fn read_source(source: PathBuf, context: &Context) -> Result<(StoredPolicy
     }
     let file = absolute(source);
     let (stored, policy) = pack(&file)?;
-    let checked = check_plugins(stored.id.clone(), file, &policy.plugins, defaults).await.map_err(explain_missing_grant)?;
+    let checked =
+        check_plugins(stored.id.clone(), file, &policy.plugins, Some(advise_signing_for_grants()), context).await?;
     Ok((stored, checked))
 }
 

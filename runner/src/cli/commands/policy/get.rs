@@ -1,5 +1,6 @@
 //! `runner policy get`
 
+use runner_core::message::Renderer;
 use runner_core::pipeline::Failure;
 use runner_policy::store::StoreFolder;
 use serde_json::json;
@@ -29,23 +30,20 @@ pub(in crate::cli) struct Args {
 pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let keys = super::open_cluster(args.cluster, &args.state, context).await?.1.keys;
     let own = OwnPolicy::read(StoreFolder::of_variable(), &context.defaults);
-    let policies = StoredStatus::list(&keys, &own.supply);
+    let policies = StoredStatus::list(&keys, &own.supply, &context.renderer);
     let Some(name) = args.name else {
-        let mut lines: Vec<_> = policies.iter().map(|policy| context.commands.complete(&policy.render_text())).collect();
+        let mut lines: Vec<_> = policies.iter().map(|policy| context.render(&policy.describe())).collect();
         if lines.is_empty() {
             lines.push("the cluster stores no policy".to_owned());
         }
-        let requirement = own.judge(&keys).unwrap_or_else(|damaged| {
+        let requirement = own.judge(&keys, &context.renderer).unwrap_or_else(|damaged| {
             context.print_warning(&damaged.message);
             None
         });
         lines.extend(requirement.as_ref().map(RequirementStatus::render_text));
-        lines.extend(own.describe());
-        show(
-            context,
-            &lines.join("\n"),
-            &json!({ "policies": policies, "requirement": requirement, "ofNode": own.describe() }),
-        );
+        let of_node = context.renderer.render_all(&own.describe());
+        lines.extend(of_node.clone());
+        show(context, &lines.join("\n"), &json!({ "policies": policies, "requirement": requirement, "ofNode": of_node }));
         return Ok(ExitStatus::Success);
     };
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use runner_core::pipeline::Failure;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_policy::paths::absolute;
 use runner_policy::signed::PackedPolicy;
 use runner_supply::{Reference, SigningKey};
@@ -46,7 +46,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     if let Some(blocked) = list_blocked_grants(&plugins).pop() {
         return Err(Failure::bad_input(blocked));
     }
-    let checked = check_plugins(id.clone(), file, &plugins, &context.defaults).await?;
+    let checked = check_plugins(id.clone(), file, &plugins, None, context).await?;
     checked.warnings.iter().for_each(|warning| context.printer.print_warning(warning));
 
     let pushed =
@@ -70,8 +70,6 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
         context.printer.say(&format!("sign it with `cosign sign --key cosign.key {for_cosign}`"));
         context.printer.say("cosign writes to a public log, unless you give it a --signing-config without one");
     }
-    context
-        .printer
-        .say(&context.commands.complete(&format!("apply it with {}", runner!("policy apply {pinned}").elsewhere())));
+    context.printer.say(&context.render(&message!("apply it with {}", runner!(PolicyApply, pinned).elsewhere())));
     Ok(ExitStatus::Success)
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::requirement::{PolicyId, Requirement};
-use runner_core::runner;
+use runner_core::{message, runner};
 use serde_json::json;
 
 use super::{confirm, notify, open_cluster};
@@ -55,7 +55,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let mut policies = Vec::new();
     for file in args.files {
         // Nobody could meet a requirement of a policy that cannot be used.
-        let checked = super::check(file, args.store.open(defaults)?, defaults).await?;
+        let checked = super::check(file, args.store.open(defaults)?, context).await?;
         checked.warnings.iter().for_each(|warning| context.printer.print_warning(warning));
         policies.push(PolicyId::new(checked.policy, checked.digest));
     }
@@ -68,9 +68,9 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     } else if !policies.is_empty() {
         let ask = |displaced: &[PolicyId]| {
             let (old, new) = (Requirement::new(displaced.to_vec()), Requirement::new(policies.clone()));
-            let hint = format!(
+            let hint = message!(
                 "this file may be stale, so compare it with the other nodes' files; only if it is the newer one, {} accepts both",
-                runner!("policy require --add FILE")
+                runner!(PolicyRequire, "--add", "FILE")
             );
             confirm(&format!("Require {new} in the place of {old}, and refuse the nodes that have that?"), args.yes)
                 .map_err(|failure| failure.hint(hint))
@@ -85,7 +85,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
             "the cluster no longer accepts the policy {policy}; if that was not meant, require it again with --add on a node that has it"
         ));
     }
-    let status = OwnPolicy::read(args.store.to_absolute(), defaults).judge(&editor.keys)?;
+    let status = OwnPolicy::read(args.store.to_absolute(), defaults).judge(&editor.keys, &context.renderer)?;
     let text = status.as_ref().map_or_else(|| "the cluster requires no policy".to_owned(), RequirementStatus::render_text);
     show(context, &text, &json!({ "requirement": status, "changed": before != after || editor.has_changed() }));
     notify(inquiry, &editor, &editor.keys, context).await;

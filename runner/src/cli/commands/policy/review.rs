@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use runner_core::message::Message;
 use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
-use runner_core::runner;
 use runner_core::text::{one_line, quote_for_shell};
+use runner_core::{message, runner};
 use runner_policy::defaults::Defaults;
 use runner_policy::profile_rules::find_in_profile;
 use runner_policy::signed::PolicySupply;
@@ -77,11 +78,11 @@ pub(super) fn list_surprises(
     checked: &Checked,
     keys: &PolicyKeys,
     defaults: &Defaults,
-) -> Vec<String> {
-    let mut warnings = Vec::new();
+) -> Vec<Message> {
+    let mut warnings: Vec<Message> = Vec::new();
     for name in checked.plugins.iter().map(|plugin| &plugin.name) {
         if find_in_profile(defaults, name).is_some() {
-            warnings.push(format!(
+            warnings.push(message!(
                 "this does not adjust the profile's {name}, which still applies; only a node's policy file can"
             ));
         }
@@ -91,9 +92,9 @@ pub(super) fn list_surprises(
     for other in keys.list_stored().iter().flatten().filter(|other| other.id.name != policy.id.name) {
         if repository.is_some() && read_repository(other) == repository {
             let name = one_line(&other.id.name, MAX_NAME_CHARS);
-            warnings.push(format!(
+            warnings.push(message!(
                 "the policy {name} from the same repository has another `metadata.name`, so it applies until {}",
-                runner!("policy delete {}", quote_for_shell(&name))
+                runner!(PolicyDelete, quote_for_shell(&name))
             ));
         }
     }

@@ -46,7 +46,7 @@ async fn play_all(args: &Args, context: &Context) -> Result<Vec<Report>, Failure
 
     let mut reports = Vec::new();
     for (file, scenario) in &scenarios {
-        reports.push(show_report(scenario::play_policy(scenario, file, &plugins).await, context));
+        reports.push(show_report(scenario::play_policy(scenario, file, &plugins, &context.renderer).await, context));
     }
     Ok(reports)
 }

@@ -2,11 +2,13 @@
 
 use std::cmp::Reverse;
 
-use runner_core::clock;
 use runner_core::cluster::ClusterError;
+use runner_core::code::Code;
 use runner_core::diagnosis::{Cause, Diagnosis, diagnose};
 use runner_core::history::HistoryReport;
+use runner_core::message::{Message, Renderer as _};
 use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
+use runner_core::{clock, message};
 use runner_kubernetes as kubernetes;
 use runner_kubernetes::{Api, Joins};
 use runner_node::state::unfinished::Run;
@@ -17,6 +19,7 @@ use runner_report::{Stream, status};
 use serde_json::{Value, json};
 
 use crate::cli::invocation::context::Context;
+use crate::cli::invocation::renderer::CommandRenderer;
 use crate::cli::print::joins;
 use runner_node::own_policy::{OwnPolicy, RequirementStatus};
 use runner_node::workflows::inquiry::Inquiry;
@@ -36,6 +39,8 @@ pub(super) struct Reading {
     rehearsal: Option<Rehearsal>,
     /// The end of the history, if a voter answers.
     history: Option<Result<HistoryReport, ClusterError>>,
+    /// Knows the connection that etcdctl's commands need.
+    renderer: CommandRenderer,
 }
 
 impl Reading {
@@ -53,8 +58,8 @@ impl Reading {
                 Ok(keys) => {
                     let own = OwnPolicy::read(StoreFolder::of_variable(), &context.defaults);
                     requirement =
-                        own.judge(&keys).map_err(|failure| context.commands.complete(&failure.message)).transpose();
-                    stored = StoredStatus::list(&keys, &own.supply);
+                        own.judge(&keys, &context.renderer).map_err(|failure| context.render(&failure.message)).transpose();
+                    stored = StoredStatus::list(&keys, &own.supply, &context.renderer);
                     if rehearses && view.leader_view().is_some() {
                         rehearsal = Box::pin(own.rehearse(inquiry, view, &keys, true, None, context)).await;
                     }
@@ -80,14 +85,11 @@ impl Reading {
             diagnosis.causes.extend(unfinished.into_iter().map(Cause::from));
             diagnosis.causes.sort_by_key(|cause| Reverse(cause.severity));
         }
-        if let Some(installer) = context.commands.get_installer() {
+        if let Some(installer) = context.renderer.get_installer() {
             diagnosis.causes.iter_mut().for_each(|cause| installer.amend(cause));
         }
         let failure = explain_failure(&diagnosis, inquiry.unreached.as_ref());
-        let commands = context.commands.for_run(&diagnosis.choose_endpoints(&inquiry.known.endpoints), &inquiry.trust);
-        for step in diagnosis.causes.iter_mut().flat_map(|cause| &mut cause.next_steps) {
-            *step = commands.complete(step);
-        }
+        let renderer = context.renderer.for_run(&diagnosis.choose_endpoints(&inquiry.known.endpoints), &inquiry.trust);
         let joins = match api {
             Some(api) => {
                 let joins = kubernetes::joins(&api, &context.defaults.kubernetes).await;
@@ -105,6 +107,7 @@ impl Reading {
             stored,
             rehearsal,
             history,
+            renderer,
         }
     }
 
@@ -118,10 +121,12 @@ impl Reading {
             Ok(requirement) => requirement.render_text(),
             Err(error) => stream.style.clean(&format!("cannot read which policy the cluster requires: {error}")),
         }));
-        for text in self.stored.iter().map(|policy| context.commands.complete(&policy.render_text())) {
+        for text in self.stored.iter().map(|policy| context.render(&policy.describe())) {
             lines.extend(text.lines().map(|line| stream.style.clean(line)));
         }
-        lines.extend(self.rehearsal.iter().flat_map(Rehearsal::render).map(|line| stream.style.clean(&line)));
+        lines.extend(
+            self.rehearsal.iter().flat_map(Rehearsal::describe).map(|line| stream.style.clean(&context.render(&line))),
+        );
         lines.extend(self.describe_history().iter().map(|line| stream.style.clean(line)));
 
         let members = status::diagnosis::render_members(&self.diagnosis, stream.style, stream.width);
@@ -132,13 +137,13 @@ impl Reading {
     }
 
     /// Adds why the endpoints cannot be used, unless a cause says that already.
-    fn list_causes(&self) -> Vec<Cause> {
+    fn list_causes(&self) -> Vec<Cause<String>> {
         let mut causes = self.diagnosis.causes.clone();
         let is_explained = causes.iter().any(|cause| cause.severity > Severity::Info);
         if let Some(failure) = self.failure.as_ref().filter(|_| !is_explained) {
-            causes.insert(0, Finding::error("cluster-unreachable", &failure.message).into());
+            causes.insert(0, Finding::error(Code::ClusterUnreachable, &failure.message).into());
         }
-        causes
+        causes.iter().map(|cause| cause.render(&self.renderer)).collect()
     }
 
     fn describe_history(&self) -> Vec<String> {
@@ -156,7 +161,7 @@ impl Reading {
     }
 
     pub(super) fn render_json(&self) -> Value {
-        let mut value = status::diagnosis::render_json(&self.diagnosis);
+        let mut value = status::diagnosis::render_json(&self.diagnosis, &self.renderer);
         value["unfinishedRuns"] = json!(self.runs);
         value["localMembers"] = json!(self.local_members);
         match &self.requirement {
@@ -168,7 +173,7 @@ impl Reading {
             value["clusterPolicies"] = json!(self.stored);
         }
         if let Some(rehearsal) = &self.rehearsal {
-            value["rehearsal"] = json!(rehearsal);
+            value["rehearsal"] = rehearsal.render_json(&self.renderer);
         }
         match &self.history {
             Some(Ok(report)) => {
@@ -180,7 +185,7 @@ impl Reading {
             None => {}
         }
         match &self.failure {
-            Some(failure) => value["error"] = json!(failure.message),
+            Some(failure) => value["error"] = json!(self.renderer.render(&failure.message)),
             None => value["joins"] = json!(self.joins.as_ref().and_then(|joins| joins.as_ref().ok())),
         }
         value
@@ -214,9 +219,9 @@ impl Reading {
 fn explain_failure(diagnosis: &Diagnosis, unreached: Option<&Failure>) -> Option<Failure> {
     let error = diagnosis.error.as_ref()?;
     let message = match (diagnosis.has_quorum, unreached) {
-        (Some(false), _) => "cannot read the cluster: the members that answer have no quorum".to_owned(),
+        (Some(false), _) => Message::from("cannot read the cluster: the members that answer have no quorum"),
         (_, Some(failure)) => failure.message.clone(),
-        (_, None) => format!("cannot read the cluster: {error}"),
+        (_, None) => message!("cannot read the cluster: {error}"),
     };
     let mut failure = Failure::new(Outcome::Unreachable, message);
     if diagnosis.view.is_none() {

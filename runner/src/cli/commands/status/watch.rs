@@ -71,7 +71,7 @@ async fn follow(args: &Args, context: &Context) -> Result<(), Failure> {
 
 fn render_frame(reading: &Reading, stream: Stream, context: &Context) -> String {
     let mut lines = vec![stream.style.dim(&format!("{:.0}", clock::today())), reading.render_text(stream, context)];
-    let runs = reading.runs.iter().map(|run| context.commands.complete(&describe_run(run)));
+    let runs = reading.runs.iter().map(|run| context.render(&describe_run(run)));
     let warnings = runs.chain(reading.describe_kubernetes_error());
     lines.extend(warnings.map(|warning| stream.style.yellow(&stream.style.clean(&format!("warning: {warning}")))));
     lines.join("\n")

@@ -6,7 +6,6 @@ use jiff::Timestamp;
 use runner_core::pipeline::{Failure, Interrupt};
 use runner_node::workflows::managed_cluster::ManagedCluster;
 use runner_node::workflows::watch::{WatchReport, WatchedCluster};
-use runner_report::Printer;
 use runner_telemetry::WatchMetrics;
 use runner_watch::{Overload, WatchEvent};
 
@@ -42,8 +41,8 @@ impl Watched {
 }
 
 impl WatchOutput {
-    pub(super) fn get_printer(&self) -> Printer {
-        self.context.printer
+    pub(super) fn get_context(&self) -> &Context {
+        &self.context
     }
 }
 
@@ -57,10 +56,10 @@ impl WatchReport for WatchOutput {
     }
 
     fn report(&self, event: WatchEvent) {
-        let Context { printer, commands, .. } = &self.context;
+        let Context { printer, renderer, .. } = &self.context;
         match event {
-            WatchEvent::Message(text) => printer.say(&printer.stderr.style.clean(&commands.complete(&text))),
-            WatchEvent::Error(problem) => printer.print_error(&problem.message, &problem.hints),
+            WatchEvent::Message(message) => self.context.say_cleaned(message),
+            WatchEvent::Error(problem) => renderer.print_error(&problem, *printer),
             WatchEvent::Ready(true) => self.health.set(State::Watching),
             WatchEvent::Ready(false) => self.health.set(State::Unreachable),
             event => self.metrics.record(self.health.cluster, event),

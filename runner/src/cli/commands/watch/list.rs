@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use runner_core::pipeline::{Failure, Interrupt, Outcome};
+use runner_core::{Problem, message};
 use runner_node::request::change::ChangeRequest;
 use runner_report::Printer;
 use tokio::time::sleep;
@@ -30,11 +31,11 @@ pub(super) fn read(
         let name = &entry.name.0;
         // The list is read once, and its names are needed until the program ends.
         let printer = Printer { cluster: Some(name.clone().leak()), ..context.printer };
-        let context = Context { printer, commands: context.commands.for_entry(entry), ..context.clone() };
+        let context = Context { printer, renderer: context.renderer.for_entry(entry), ..context.clone() };
         request.policy.watch = Some(args.to_flags(entry.policy.is_some()));
         let watched = request.prepare_entry(entry, &context).and_then(|cluster| Watched::new(cluster, context));
         clusters.push(watched.map_err(|mut failure| {
-            failure.message = format!("the cluster {name}: {}", failure.message);
+            failure.message = message!("the cluster {name}: {}", failure.message);
             failure
         })?);
     }
@@ -49,16 +50,16 @@ pub(super) fn read(
 /// Fails at that end if a cluster was given up.
 pub(super) async fn watch(clusters: Vec<Watched>, stop: &Interrupt) -> Result<(), Failure> {
     let each = clusters.into_iter().zip(0..).map(|(cluster, number)| async move {
-        let (printer, health) = (cluster.output.get_printer(), cluster.output.health.clone());
+        let (context, health) = (cluster.output.get_context().clone(), cluster.output.health.clone());
         stop.undo.run_until_cancelled(sleep(STAGGER * number)).await;
         let why = match tokio::spawn(cluster.watch(stop.clone())).await {
             Ok(ended) => ended.err()?.problem.message,
-            Err(panic) => format!("a bug in runner (please report it): {panic}"),
+            Err(panic) => message!("a bug in runner (please report it): {panic}"),
         };
         health.set(State::Ended);
-        printer
-            .print_error(&why, &["this cluster is no longer watched: check its entry, and restart the watcher".to_owned()]);
-        printer.cluster
+        let problem = Problem::new(why).hint("this cluster is no longer watched: check its entry, and restart the watcher");
+        context.renderer.print_error(&problem, context.printer);
+        context.printer.cluster
     });
     let given_up: Vec<_> = join_all(each).await.into_iter().flatten().collect();
     if given_up.is_empty() {

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 
 use etcd_client::{AlarmAction, AlarmOptions, AlarmType, GetOptions};
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::running::{end, running_on};
 use runner_harness::{CHEAP_LOGIN_FLAG, Node, SOON, Scratch, Stage, Tls, eventually, find_etcdutl, newest};
 use rustix::process::Signal;

@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
+use runner_core::message::testing::Plain as _;
 use runner_harness::{Node, Scratch, Tls, etcd_versions, newest};
 use runner_recovery::{JoinMethod, Recovery, list_next_steps};
 
@@ -12,7 +13,7 @@ use crate::printed_commands::paste;
 
 fn describe_kubeadm_steps(node: &Node) -> String {
     let recovery = Recovery::list_recovered(&node.state_dir.join(&node.name)).pop().unwrap();
-    list_next_steps(&recovery, JoinMethod::Kubeadm).join("\n")
+    list_next_steps(&recovery, JoinMethod::Kubeadm).plain().join("\n")
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use std::process::Child;
 use std::time::Duration;
 
 use etcd_client::DeleteOptions;
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::running::{begin, end, running_on};
 use runner_harness::{
     EtcdBinary, Finished, Node, SOON, Scratch, Tls, etcd_versions, eventually, find_etcdutl, newest, of_minor,

@@ -1,7 +1,7 @@
 //! A later release has written a recovery's record.
 
 use etcd_client::GetOptions;
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::running::running_on;
 use runner_harness::{Node, Scratch};
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! After a restore on a new node, another cluster answers at the addresses that were left behind.
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Node, Scratch, Tls, etcd_versions, free_port, newest};
 
 use super::survivors::{found, kill, restore, save_snapshot, write_keys};

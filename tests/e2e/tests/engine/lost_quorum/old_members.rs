@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::FileExt;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::running::end;
 use runner_harness::{Node, SOON, Scratch, Spawned, Tls, eventually, free_port, metrics, newest};
 use rustix::process::Signal;

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use runner_core::cluster::Cluster as _;
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_etcd::EtcdCluster;
 use runner_harness::running::{end, running_on};
 use runner_harness::{

@@ -1,6 +1,6 @@
 //! Two nodes have gone on from the same data, and neither history is dropped without a word.
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::running::end;
 use runner_harness::{Node, SOON, Scratch, Tls, eventually, find_etcdutl, newest};
 use rustix::process::Signal;

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::running::{end, running_on};
 use runner_harness::{Node, Scratch, Tls, etcd_versions, find_etcdutl, newest};
 use rustix::process::Signal;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::running::end;
 use runner_harness::{EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Stage, Tls, eventually, find_etcdutl, newest};
 use rustix::process::Signal;

@@ -3,7 +3,7 @@
 use std::fs;
 
 use etcd_client::{DeleteOptions, GetOptions};
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::running::end;
 use runner_harness::{Finished, Node, Scratch, Tls, find_etcdutl, newest};
 use rustix::process::Signal;

@@ -3,7 +3,7 @@
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Node, SOON, Scratch, Tls, eventually, find_etcdutl, of_minor};
 
 use super::survivors::{kill, restore, save_snapshot, write_keys};

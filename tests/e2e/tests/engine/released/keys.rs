@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use etcd_client::GetOptions;
 use flate2::read::GzDecoder;
+use runner_core::code::Code;
 use runner_core::diagnosis::RecoveryClient;
 use runner_core::pipeline::JoinLock;
-use runner_core::refusal::Code;
 use runner_etcd::{EtcdCluster, EtcdLock};
 use runner_harness::released::{copy_into, list, list_releases_with};
 use runner_harness::{SOON, Scratch, Spawned, Stage, Tls, newest, repository};

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::SOON;
 use runner_harness::released::{releases, relocate, renew_checksum, write_private};
 use runner_recovery::Recovery;

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::path::Path;
 
 use flate2::read::GzDecoder;
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::released::{copy_into, list_releases_with, read, write_private};
 use runner_harness::{Finished, Registry, SOON, Spawned, Stage, Tls, newest, repository};
 use serde_json::Value;

@@ -5,9 +5,9 @@ use std::path::Path;
 
 use etcd_client::GetOptions;
 use runner_core::cluster::Cluster as _;
+use runner_core::code::Code;
 use runner_core::diagnosis::OldMembers;
 use runner_core::policy_keys::PolicyKeys;
-use runner_core::refusal::Code;
 use runner_etcd::EtcdCluster;
 use runner_harness::released::{list_releases_with, read};
 use runner_harness::{Finished, Node, SOON, Spawned, Stage, Tls, newest, running};

@@ -1,6 +1,6 @@
 //! `runner leave`
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{SOON, Scratch, Spawned, Stage, Tls, assert_serves, at_once, eventually, newest, of_minor};
 
 use super::machine::{Kind, Machine, assert_says, run};

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{SOON, Scratch, assert_serves, at_once, eventually, find_etcdutl, newest, of_minor};
 
 use super::machine::{Kind, Machine, assert_says, run};

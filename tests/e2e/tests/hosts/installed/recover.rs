@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::FileExt as _;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{
     Family, Network, Node, Scratch, Tls, assert_serves, at_once, find_etcdutl, in_a_network_of_its_own, newest,
 };

@@ -4,9 +4,8 @@
 use std::fs;
 use std::path::Path;
 
-use runner_core::cluster::remedy::{Only, Remedy};
+use runner_core::message::Only;
 use runner_harness::{Family, SOON, Spawned, in_a_network_of_its_own, newest, repository};
-use runner_simulated::remedies::read_remedies;
 
 use super::site::{Site, done};
 
@@ -63,9 +62,9 @@ async fn is_said_and_closed(log_apart: bool) {
     // runner has not touched the learner, because it cannot see the cluster without the certificates. An operator who
     // follows the message removes it.
     assert!(site.list().await.contains(&(machine.node.peer_url(), true)), "{:?}", site.list().await);
-    let remedies = read_remedies(&closed.stderr);
-    let [Remedy::RemoveMember { id, only: Only::Learner }] = remedies.as_slice() else { panic!("{remedies:?}") };
-    site.client().await.member_remove(id.0).await.expect("a learner can go");
+    let [id] = closed.list_advised_removals()[..] else { panic!("{}", closed.stderr) };
+    assert!(closed.stderr.contains(&format!("{}`runner remove {id:x}", Only::Learner.clause())), "{}", closed.stderr);
+    site.client().await.member_remove(id).await.expect("a learner can go");
     std::fs::rename(&aside, &machine.node.pki_dir).expect("it is the test's");
     site.tidy_for_the_absent();
     done(join(&site)).await.expect_code(0);

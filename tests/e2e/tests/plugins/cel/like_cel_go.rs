@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use runner_core::message::testing::WithoutFlags;
 use runner_devkit::scenario;
 use runner_harness::{Scratch, compiled_cache, repository, require_part, target_dir};
 use runner_host::StandalonePlugin;
@@ -49,7 +50,7 @@ async fn play(plugin: &StandalonePlugin, case: &Case) -> Vec<String> {
     scenario["settings"] = json!({ "checks": [{ "expression": case.rule, "message": "false" }] });
     scenario["expect"] = json!({ "findings": [] });
     let scenario = scenario::of_bytes(Path::new("case.yaml"), scenario.to_string().as_bytes()).unwrap().remove(0);
-    scenario::play(&scenario, "case.yaml", plugin)
+    scenario::play(&scenario, "case.yaml", plugin, &WithoutFlags)
         .await
         .differences
         .into_iter()

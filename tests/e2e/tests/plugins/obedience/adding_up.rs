@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Stage, Tls, newest};
 
 use super::vendor::write_profile;

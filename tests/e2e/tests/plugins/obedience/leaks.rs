@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{MockServer, Reply, SOON, Spawned, Stage, Tls, guest, newest, spawn_runner};
 
 use super::{FREEZE, assert_says, run, show, write_policy};

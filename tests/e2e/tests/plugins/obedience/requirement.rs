@@ -1,7 +1,7 @@
 //! A cluster that requires its policy.
 
 use etcd_client::AlarmType;
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Stage, Tls, newest};
 use serde_json::Value;
 

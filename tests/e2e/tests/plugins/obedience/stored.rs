@@ -1,7 +1,7 @@
 //! A cluster that stores its policies. No node has a policy file.
 
 use etcd_client::AlarmType;
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Finished, SOON, Spawned, Stage, Tls, newest};
 use runner_node::workflows::policy_edit::PolicyEditor;
 use runner_policy::cluster_policies::pack;

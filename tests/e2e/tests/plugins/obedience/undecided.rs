@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{SOON, Stage, Tls, newest, spawn_runner};
 
 use super::{assert_says, run, show, start, write_policy};

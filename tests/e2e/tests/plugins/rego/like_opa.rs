@@ -8,6 +8,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use runner_core::message::testing::WithoutFlags;
 use runner_devkit::scenario;
 use runner_harness::{Scratch, compiled_cache, repository, require_part, target_dir};
 use runner_host::StandalonePlugin;
@@ -59,7 +60,7 @@ async fn ask_runner(plugin: &StandalonePlugin, case: &Case) -> Answer {
     scenario["settings"] = json!({ "modules": [hide_mistakes(&case.rules)] });
     scenario["expect"] = json!({ "findings": [] });
     let scenario = scenario::of_bytes(Path::new("case.yaml"), scenario.to_string().as_bytes()).unwrap().remove(0);
-    let report = scenario::play(&scenario, "case.yaml", plugin).await;
+    let report = scenario::play(&scenario, "case.yaml", plugin, &WithoutFlags).await;
     let lines = report.differences.iter().flat_map(|difference| &difference.got);
     lines.map(|line| Some(line.split_once("error rego: ")?.1.to_owned())).collect()
 }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use runner_core::message::testing::WithoutFlags;
 use runner_devkit::scenario;
 use runner_host::StandalonePlugin;
 use serde_json::{Value, json};
@@ -19,7 +20,7 @@ async fn compare(plugin: &StandalonePlugin, rules: &str, problems: Value) -> Vec
     let settings = json!({ "modules": modules, "package": "etcd", "data": data });
     let scenario = json!({ "name": "case", "settings": settings, "expect": { "problems": problems } });
     let scenario = scenario::of_bytes(Path::new("case.yaml"), scenario.to_string().as_bytes()).unwrap().remove(0);
-    let differences = scenario::play(&scenario, "case.yaml", plugin).await.differences;
+    let differences = scenario::play(&scenario, "case.yaml", plugin, &WithoutFlags).await.differences;
     differences.iter().map(|difference| format!("{rules}\nexpected {problems}\ngot {:#?}", difference.got)).collect()
 }
 

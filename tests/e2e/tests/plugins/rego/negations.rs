@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use runner_core::message::testing::WithoutFlags;
 use runner_devkit::scenario;
 use runner_harness::{Finished, SOON, Spawned, Stage, Tls, newest};
 use runner_host::StandalonePlugin;
@@ -62,7 +63,7 @@ async fn ask(plugin: &StandalonePlugin, rules: &str, change: Value) -> Vec<Strin
     let settings = json!({ "modules": modules, "data": { "tickets": [{ "id": "CHG1", "nodes": ["cp-9"] }] } });
     let scenario = json!({ "name": "case", "settings": settings, "change": change, "expect": { "findings": [] } });
     let scenario = scenario::of_bytes(Path::new("case.yaml"), scenario.to_string().as_bytes()).unwrap().remove(0);
-    let differences = scenario::play(&scenario, "case.yaml", plugin).await.differences;
+    let differences = scenario::play(&scenario, "case.yaml", plugin, &WithoutFlags).await.differences;
     differences.into_iter().flat_map(|difference| difference.got).collect()
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Finished, SOON, Spawned, eventually};
 
 use super::{Machine, Site};

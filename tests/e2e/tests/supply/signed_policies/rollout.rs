@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{SOON, Spawned};
 use serde_json::Value;
 

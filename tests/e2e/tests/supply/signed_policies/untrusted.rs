@@ -2,7 +2,7 @@
 
 use std::net::TcpListener;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{SOON, Spawned, guest};
 use serde_json::{Value, json};
 

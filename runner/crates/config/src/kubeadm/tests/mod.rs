@@ -40,8 +40,8 @@ fn cluster3(keys: &str) -> String {
     document("v1beta3", "ClusterConfiguration", keys)
 }
 
-fn shown(text: impl std::fmt::Display, hints: &[String]) -> String {
-    let hints: String = hints.iter().map(|hint| format!("\nhint: {hint}")).collect();
+fn shown(text: impl std::fmt::Display, hints: &[Message]) -> String {
+    let hints: String = hints.plain().iter().map(|hint| format!("\nhint: {hint}")).collect();
     format!("{text}{hints}")
 }
 
@@ -54,4 +54,6 @@ fn said(text: impl AsRef<[u8]>) -> String {
 macro_rules! says {
     ($text:expr, @$snapshot:literal) => { insta::assert_snapshot!(super::said($text), @$snapshot) };
 }
+use runner_core::message::Message;
+use runner_core::message::testing::Plain as _;
 use says;

@@ -1,12 +1,14 @@
 //! The message for every mistake, with its place.
 
+use runner_core::message::testing::Plain as _;
+
 use super::*;
 use crate::policy::MAX_SIZE;
 
 /// Returns the error as the operator sees it: the sentence, and a line for each hint.
 fn said(text: impl AsRef<[u8]>) -> String {
     let diagnostic = read(text).expect_err("it is wrong");
-    let hints: String = diagnostic.hints.iter().map(|hint| format!("\nhint: {hint}")).collect();
+    let hints: String = diagnostic.hints.plain().iter().map(|hint| format!("\nhint: {hint}")).collect();
     format!("{diagnostic}{hints}")
 }
 

@@ -5,6 +5,7 @@ use serde::Serialize;
 use super::situation::Situation;
 use super::{Tolerance, judge, words};
 use crate::cluster::{MemberId, Reason};
+use crate::message::{Message, Renderer};
 
 /// A membership change.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,7 +36,7 @@ pub enum Answer {
 /// The forecast for a change.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Forecast {
+pub struct Forecast<Text = Message> {
     /// The change in words.
     pub change: String,
     /// etcd's answer.
@@ -43,7 +44,7 @@ pub struct Forecast {
     /// The reason for the answer, in one sentence.
     pub why: String,
     /// What to do so that etcd accepts the change. `None` if it does accept it, or if no fix is known.
-    pub fix: Option<String>,
+    pub fix: Option<Text>,
     /// How many losses the cluster survives.
     pub tolerance: Tolerance,
 }
@@ -61,6 +62,14 @@ impl Forecast {
         }
     }
 
+    /// Returns the forecast as this renderer's reader gets it.
+    pub fn render(self, renderer: &dyn Renderer) -> Forecast<String> {
+        let Self { change, answer, why, fix, tolerance } = self;
+        Forecast { change, answer, why: renderer.conceal(why), fix: fix.map(|fix| renderer.render(&fix)), tolerance }
+    }
+}
+
+impl<Text> Forecast<Text> {
     /// Whether etcd makes the change.
     pub fn accepted(&self) -> bool {
         self.answer == Answer::Accepted

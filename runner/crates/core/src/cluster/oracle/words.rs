@@ -2,9 +2,10 @@
 
 use super::situation::{Link, Situation};
 use super::{Answer, Change, Peer};
-use crate::cluster::remedy::{NewNode, list_steps_for_down_member};
-use crate::cluster::remedy::{Only, Remedy};
+use crate::cluster::remedy::{NewNode, Remedy, list_steps_for_down_member};
 use crate::cluster::{MemberId, Reason, advice, quorum};
+use crate::message;
+use crate::message::{Message, Only};
 
 /// Describes the change in words that can follow "etcd accepts to …".
 pub(super) fn change(situation: &Situation, change: &Change) -> String {
@@ -90,29 +91,27 @@ fn accepted(situation: &Situation, change: &Change) -> String {
 }
 
 /// Returns what to do so that etcd accepts the change, or `None` if it does accept it, or if no fix is known.
-pub(super) fn fix(situation: &Situation, change: &Change, answer: Answer) -> Option<String> {
+pub(super) fn fix(situation: &Situation, change: &Change, answer: Answer) -> Option<Message> {
     let reason = match answer {
         Answer::Accepted => return None,
         Answer::Refused(reason) | Answer::Unanswered(reason) => reason,
     };
     let down: Vec<&Peer> = situation.voters().filter(|m| m.link == Link::Down).collect();
     match (reason, change) {
-        (Reason::UnhealthyCluster, _) if down.is_empty() => {
-            Some("wait until the voters have been connected for 5 s".to_owned())
-        }
+        (Reason::UnhealthyCluster, _) if down.is_empty() => Some("wait until the voters have been connected for 5 s".into()),
         (Reason::UnhealthyCluster, _) => {
             let steps = down.iter().flat_map(|peer| list_steps_for_down_member(Some(&peer.member), NewNode::Other(None)));
-            Some(steps.collect::<Vec<_>>().join("; "))
+            Some(Message::join(steps, "; "))
         }
         (Reason::TooManyLearners, _) => {
             let learner = situation.members.iter().find(|m| m.member.learner)?;
             let id = learner.member.id;
-            Some(format!("wait until the learner has joined; {}", Remedy::remove(id, Only::NobodyJoins)))
+            Some(message!("wait until the learner has joined; {}", Remedy::remove(id, Only::NobodyJoins)))
         }
         (Reason::NotEnoughStarted, Change::Remove(_)) if situation.voters().count() == 1 => {
-            Some("join another node first".to_owned())
+            Some("join another node first".into())
         }
-        (Reason::LearnerNotReady, _) => Some("wait until it has caught up".to_owned()),
+        (Reason::LearnerNotReady, _) => Some("wait until it has caught up".into()),
         (reason, _) => advice(reason),
     }
 }

@@ -1,13 +1,13 @@
 //! Refuses a replacement that would cost the cluster a member and give it none.
 
-use crate::Problem;
 use crate::cluster::{Member, View};
-use crate::pipeline::DEFAULT_MAX_LEARNERS;
-use crate::pipeline::Finding;
+use crate::code::Code;
+use crate::message::Message;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::plan::workflow::Workflow;
 use crate::pipeline::run::Run;
-use crate::runner;
+use crate::pipeline::{DEFAULT_MAX_LEARNERS, Finding};
+use crate::{Problem, message, runner};
 
 /// Returns the refusal, if the old member is gone already, the new one is a voter already, or etcd
 /// has no room for the new one.
@@ -19,14 +19,14 @@ pub(in crate::pipeline) fn check(run: &Run, view: &View, adoption: &Adoption) ->
     }
 
     let (code, problem) = match (&run.workflow, adoption) {
-        (Workflow::Promote(_), Adoption::Voter(_)) => ("learner-is-a-voter", describe_promoted_learner(run)),
+        (Workflow::Promote(_), Adoption::Voter(_)) => (Code::LearnerIsAVoter, describe_promoted_learner(run)),
         (_, Adoption::Voter(_)) => {
             let text = "this node's member is a voter already: the cluster would lose a voter and get no other";
-            ("node-is-a-voter", Problem::new(text).hint("run the command on the node that is to join"))
+            (Code::NodeIsAVoter, Problem::new(text).hint("run the command on the node that is to join"))
         }
-        _ if view.get(old.id).is_none() => ("replaced-member-gone", describe_missing_member(run, old)),
+        _ if view.get(old.id).is_none() => (Code::ReplacedMemberGone, describe_missing_member(run, old)),
         (Workflow::Join(_), _) if run.workflow.leaves_first().is_some() => {
-            ("learner-slot-taken", find_taken_slot(run, view, old)?)
+            (Code::LearnerSlotTaken, find_taken_slot(run, view, old)?)
         }
         _ => return None,
     };
@@ -51,13 +51,14 @@ pub(in crate::pipeline) fn find_taken_slot(run: &Run, view: &View, old: &Member)
         "{label} is a learner, and this node's etcd would allow only {limit} (--max-learners), so it may not be added"
     );
     let way_on = if learner.healthy() && old.voter() {
-        format!("{} gives that learner the place", runner!("promote {} --replace {}", learner.member.argument(), old.id))
+        message!("{} gives that learner the place", runner!(Promote, learner.member.argument(), "--replace", old.id))
     } else {
-        format!("if {label} is not needed any more, {} makes room", runner!("remove {}", learner.member.id))
+        message!("if {label} is not needed any more, {} makes room", runner!(Remove, learner.member.id))
     };
     Some(
-        Problem::new(text).hint(format!(
-            "{way_on}; or, if the members allow more learners, give their limit: --etcd-arg=--max-learners=N"
+        Problem::new(text).hint(message!(
+            "{}; or, if the members allow more learners, give their limit: --etcd-arg=--max-learners=N",
+            way_on
         )),
     )
 }
@@ -70,7 +71,7 @@ pub(in crate::pipeline) fn describe_promoted_learner(run: &Run) -> Problem {
 /// Says that the member which was to leave was removed by somebody else.
 pub(in crate::pipeline) fn describe_missing_member(run: &Run, member: &Member) -> Problem {
     Problem::new(format!("somebody else has removed {} already", member.label())).hint(match run.workflow {
-        Workflow::Promote(_) => "if the cluster still needs a voter, promote the learner without --replace".to_owned(),
-        _ => format!("if the cluster still needs a voter, {} adds this node beside the other members", runner!("join")),
+        Workflow::Promote(_) => Message::from("if the cluster still needs a voter, promote the learner without --replace"),
+        _ => message!("if the cluster still needs a voter, {} adds this node beside the other members", runner!(Join)),
     })
 }

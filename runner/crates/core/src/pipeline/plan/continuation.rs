@@ -3,7 +3,7 @@
 use super::workflow::{Replaced, Role};
 use crate::cluster::{Member, View};
 use crate::pipeline::{Failure, JournalState};
-use crate::runner;
+use crate::{message, runner};
 
 /// How a join that is to replace a member goes on after an earlier run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub fn check_continuation(earlier: &JournalState, role: Role, replaces: Option<&
         (None, None) => return Ok(()),
     };
     Err(Failure::bad_input(format!("an earlier join of this node is unfinished, and {does}"))
-        .hint(format!("run the command {flag} to go on with that join, or undo it first with {}", runner!("rollback"))))
+        .hint(message!("run the command {flag} to go on with that join, or undo it first with {}", runner!(Rollback))))
 }
 
 /// Decides how the replacement of the member with this name or id goes on.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Problem;
 use crate::cluster::{Member, MemberId};
+use crate::message::Message;
 use crate::pipeline::Finding;
 
 /// The default of etcd's `--election-timeout`, from 3.4 to 3.7.
@@ -213,7 +214,7 @@ pub trait Launcher: Send + Sync {
     fn election_timeout(&self) -> Duration;
 
     /// Returns hints on where to find out why the member does not start, one line each.
-    async fn where_to_look(&self) -> Vec<String>;
+    async fn where_to_look(&self) -> Vec<Message>;
 
     /// Returns the size in bytes of the database and of incoming snapshots in the data directory, or 0 if there are
     /// none.

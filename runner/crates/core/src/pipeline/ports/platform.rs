@@ -5,6 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 
 use crate::cluster::{Member, View};
+use crate::message::Message;
 use crate::pipeline::{Finding, Newcomer, SuccessorNode};
 
 /// The platform that the members run on. Its calls never fail: whatever goes wrong becomes a finding. Every answer
@@ -18,7 +19,7 @@ pub trait Platform: Send + Sync {
 
     /// Returns why the learner must not get its vote now, or `None` if it may. Asked right before the first change that
     /// cannot be undone: the promotion, or the removal of the voter that makes way for it.
-    async fn objection(&self) -> Option<String>;
+    async fn objection(&self) -> Option<Message>;
 
     /// Does what the platform was asked to do after the join, once the new member is a verified voter. May be called
     /// again for the same voter.

@@ -11,13 +11,12 @@ use crate::Problem;
 use crate::call_facts::CallFacts;
 use crate::change::{Change, Notice};
 use crate::cluster::{MemberId, View};
-use crate::decision::describe_finding;
-use crate::event::EventKind;
 use crate::event::{Event, Usage};
+use crate::finding::{Finding, PluginFinding};
 use crate::pipeline::{Backups, Gate, Waiver};
 use crate::policy_keys::StoredEntry;
 use crate::summary::{PolicySummary, UnusablePlugin};
-use crate::terms::{FailurePolicy, FaultKind, Mode, Severity, VerdictKind};
+use crate::terms::{FailurePolicy, FaultKind, Mode, VerdictKind};
 
 /// The joining member, as planned.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,54 +48,6 @@ pub struct Sample {
     pub term: u64,
     /// Whether the candidate answered its own status request.
     pub reachable: bool,
-}
-
-/// Something that a check found.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Finding {
-    /// How severe it is.
-    pub severity: Severity,
-    /// A short stable identifier in kebab-case.
-    pub code: String,
-    /// The finding itself, in one sentence.
-    pub message: String,
-    /// What the operator can do about it, if anything.
-    pub remedy: Option<String>,
-    /// The member that it is about, if it is about one.
-    pub member: Option<String>,
-}
-
-impl Finding {
-    /// Creates a finding without a remedy, which is about no member.
-    pub fn new(severity: Severity, code: &str, message: impl Into<String>) -> Self {
-        Self { severity, code: code.to_owned(), message: message.into(), remedy: None, member: None }
-    }
-
-    /// Does the same for an error.
-    pub fn error(code: &str, message: impl Into<String>) -> Self {
-        Self::new(Severity::Error, code, message)
-    }
-
-    /// Does the same for a warning.
-    pub fn warning(code: &str, message: impl Into<String>) -> Self {
-        Self::new(Severity::Warning, code, message)
-    }
-
-    /// Does the same for a note.
-    pub fn info(code: &str, message: impl Into<String>) -> Self {
-        Self::new(Severity::Info, code, message)
-    }
-
-    /// Adds what the operator can do.
-    #[must_use]
-    pub fn with_remedy(self, remedy: impl Into<String>) -> Self {
-        Self { remedy: Some(remedy.into()), ..self }
-    }
-
-    /// Returns the event that reports this finding as runner's own.
-    pub fn to_event(&self) -> EventKind {
-        describe_finding("runner", self, None, false)
-    }
 }
 
 /// A promotion plugin's answer.
@@ -194,8 +145,13 @@ pub trait PolicyEngine: Send + Sync {
     async fn wait_until_loaded(&self, change: &Change) -> Readiness;
 
     /// Calls the health checks of this mode concurrently.
-    async fn check(&self, mode: Mode, facts: &CallFacts, view: &Arc<View>, newcomer: &Newcomer)
-    -> Vec<Answer<Vec<Finding>>>;
+    async fn check(
+        &self,
+        mode: Mode,
+        facts: &CallFacts,
+        view: &Arc<View>,
+        newcomer: &Newcomer,
+    ) -> Vec<Answer<Vec<PluginFinding>>>;
 
     /// Calls the promotion plugins of this mode concurrently. `window` is oldest first and never empty.
     async fn evaluate(

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
 use crate::cluster::Cluster;
-use crate::event::{Event, EventSink};
+use crate::event::EventSink;
+use crate::message::{Message, Renderer};
 use crate::pipeline::{Backups, JoinLock, Platform, PolicyEngine};
 
 /// What every run uses outside the pipeline. Only a join also has a launcher.
@@ -19,8 +20,8 @@ pub struct Services {
     pub lock: Arc<dyn JoinLock>,
     /// The policy. The run replaces it with each refresh.
     pub policy: Arc<dyn PolicyEngine>,
-    /// Writes this invocation's flags into the commands of an event, before notifiers get the event.
-    pub complete_event: Arc<dyn Fn(Event) -> Event + Send + Sync>,
+    /// Renders the events that notifiers get.
+    pub outside_renderer: Arc<dyn Renderer>,
     /// Where this node notes when it first saw a change that the history lacks, if anywhere.
     pub first_seen_file: Option<PathBuf>,
     /// How many warnings the operator has seen, also before the run began.
@@ -28,5 +29,5 @@ pub struct Services {
     /// The platform that the members run on, or `None` if none is known.
     pub platform: Option<Arc<dyn Platform>>,
     /// The receiver of all events.
-    pub sink: Arc<dyn EventSink>,
+    pub sink: Arc<dyn EventSink<Message>>,
 }

@@ -6,6 +6,7 @@ use async_trait::async_trait;
 use tokio_util::sync::CancellationToken;
 
 use crate::Problem;
+use crate::message::Message;
 use crate::pipeline::Failure;
 
 /// The node of a member that takes the place of a working voter.
@@ -25,5 +26,5 @@ pub trait SuccessorNode: Send + Sync {
     fn pauses(&self) -> bool;
 
     /// Tells the operator how to try the proof again, as in "run `runner resume`".
-    fn advise_repetition(&self) -> String;
+    fn advise_repetition(&self) -> Message;
 }

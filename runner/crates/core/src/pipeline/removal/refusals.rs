@@ -1,9 +1,10 @@
 //! The words with which a removal is refused.
 
 use crate::cluster::MemberId;
+use crate::code::Code;
+use crate::message::Message;
 use crate::pipeline::Failure;
-use crate::refusal::Code;
-use crate::{etcdctl, runner};
+use crate::{etcdctl, message, runner};
 
 /// `unwell` has the name and the fault of each other voter that does not work.
 pub(super) fn refuse_stop(unwell: impl Iterator<Item = (String, String)>) -> Failure {
@@ -13,7 +14,7 @@ pub(super) fn refuse_stop(unwell: impl Iterator<Item = (String, String)>) -> Fai
         .hint("bring the other voters back first; or remove one that is permanently lost")
 }
 
-pub(super) fn refuse_as_etcd(change: &str, why: &str, fix: Option<String>) -> Failure {
+pub(super) fn refuse_as_etcd(change: &str, why: &str, fix: Option<Message>) -> Failure {
     let mut refusal = Failure::refusal(Code::RemovalRefusedByEtcd, format!("etcd would refuse to {change}: {why}"));
     refusal.hints.extend(fix);
     refusal
@@ -33,9 +34,9 @@ pub(crate) fn refuse_out_of_reach(names: &str, leaving: MemberId) -> Failure {
     );
     Failure::refusal(Code::VotersOutOfReach, text)
         .hint(format!("add a URL that leads to {names} to --endpoints, for example through `ssh -L`"))
-        .hint(format!(
+        .hint(message!(
             "only if you accept a removal without the proof and the policy: {}",
-            etcdctl!("member remove {leaving}").bare()
+            etcdctl!(MemberRemove, leaving).bare()
         ))
 }
 
@@ -75,19 +76,20 @@ pub(super) fn refuse_started(label: &str) -> Failure {
     Failure::refusal(Code::MemberIsBack, format!("somebody may have started {label} meanwhile"))
 }
 
-fn suggest_new_choice() -> String {
-    format!("look at {} and choose again", runner!("status"))
+fn suggest_new_choice() -> Message {
+    message!("look at {} and choose again", runner!(Status))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::message::testing::Plain as _;
 
     #[test]
     fn the_words_are_pinned() {
         let refusals = [
             refuse_stop([("m2".to_owned(), "FAULT".to_owned())].into_iter()),
-            refuse_as_etcd("remove m1", "REASON", Some("FIX".to_owned())),
+            refuse_as_etcd("remove m1", "REASON", Some("FIX".into())),
             refuse_corrupt_quorum("m2"),
             refuse_out_of_reach("m2", MemberId(0xa1)),
             refuse_unproved("REASON"),
@@ -99,7 +101,7 @@ mod tests {
             refuse_replaced_answering("m1"),
             refuse_started("m1"),
         ];
-        insta::assert_snapshot!(refusals.map(|refusal| refusal.to_string()).join("\n\n"), @r"
+        insta::assert_snapshot!(refusals.map(|refusal| refusal.plain()).join("\n\n"), @r"
         the cluster would stop: the other voters that work are no quorum without this member; m2: FAULT [removal-stops-cluster]
         hint: bring the other voters back first; or remove one that is permanently lost
 

@@ -11,6 +11,7 @@ use crate::cluster::oracle::Forecast;
 use crate::cluster::{MemberId, MemberList};
 use crate::event::Event;
 use crate::history::{ClusterHistory, MemberRequest};
+use crate::message::Message;
 use crate::pipeline::monitor::Monitored;
 use crate::pipeline::notices::Notices;
 use crate::pipeline::own_status::OwnStatus;
@@ -41,7 +42,7 @@ pub(in crate::pipeline) struct CheckState {
     /// Whether the cluster's requirement, or a policy that can no longer be used, has refused the run.
     pub is_unadmitted: bool,
     /// The warnings about the policy that were given.
-    pub warnings: BTreeSet<String>,
+    pub warnings: BTreeSet<Message>,
     /// The cluster's policies that the run has loaded, and when it last read them.
     pub stored: Option<(Vec<StoredEntry>, Instant)>,
     /// Why the change would be refused, in a run that changes nothing and so asks the rules all the same.

@@ -8,10 +8,10 @@ use tokio::time::Instant;
 
 use super::{check, lock};
 use crate::cluster::oracle::Change;
-use crate::cluster::remedy::{Only, Remedy};
+use crate::cluster::remedy::Remedy;
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason};
 use crate::event::EventKind;
-use crate::pipeline::Failure;
+use crate::message::{Message, Only};
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::journal::Record;
@@ -19,9 +19,9 @@ use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::proof::{Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
-use crate::pipeline::{data_source, forecast};
-use crate::runner;
+use crate::pipeline::{Failure, data_source, forecast};
 use crate::terms::{Outcome, StaleLearner, Step};
+use crate::{message, runner};
 
 /// Adds the learner; the undo removes it by its id.
 pub(in crate::pipeline) struct AddLearner;
@@ -151,12 +151,12 @@ impl Reversible for AddLearner {
                     let id = member.id;
                     if !member.has_peer_urls(&run.plan.peer_urls) {
                         return Err(UndoError {
-                            error: format!("member {id} now has different peer URLs: it may no longer belong to this node"),
-                            remedy: format!(
+                            error: message!("member {id} now has different peer URLs: it may no longer belong to this node"),
+                            remedy: message!(
                                 "find out who changed them; if the member gets its old peer URLs back, run {} again; if \
                                  it keeps the new ones, {} closes the run and changes nothing else",
-                                runner!("rollback"),
-                                runner!("rollback --abandon")
+                                runner!(Rollback),
+                                runner!(Rollback, "--abandon")
                             ),
                         });
                     }
@@ -170,7 +170,7 @@ impl Reversible for AddLearner {
                     }
                     if let Err(error) = remove(run, member).await {
                         let waited = match error.class() {
-                            Class::Fatal if error.reason != Reason::MemberNotFound => Err(error.to_string()),
+                            Class::Fatal if error.reason != Reason::MemberNotFound => Err(message!("{error}")),
                             _ => backoff
                                 .wait(run, &format!("cannot remove member {id}: {error}"))
                                 .await
@@ -308,7 +308,7 @@ async fn remove(run: &mut Run, member: &Member) -> crate::cluster::Result<()> {
             }
             Proof::Refused { reason } => return Err(ClusterError::new(Reason::Other, reason, String::new())),
             Proof::Diverged(refusal) => {
-                return Err(ClusterError::new(Reason::Other, refusal.message.clone(), String::new()));
+                return Err(ClusterError::new(Reason::Other, refusal.message.quote(), String::new()));
             }
         }
     };
@@ -335,16 +335,15 @@ fn taken_slot(other: &Member) -> String {
     format!("{} ({}) is already a learner, and etcd allows only one by default", other.label(), other.id)
 }
 
-fn slot_failure(text: &str, other: &Member) -> Failure {
+fn slot_failure(text: impl Into<Message>, other: &Member) -> Failure {
+    let text = text.into();
     let failure = Failure::new(Outcome::CheckRefused, text);
     let failure = match other.started() {
-        true => failure.hint(format!(
-            "if it stands by on purpose, give it its vote first: {}",
-            runner!("promote {}", other.argument())
-        )),
+        true => failure
+            .hint(message!("if it stands by on purpose, give it its vote first: {}", runner!(Promote, other.argument()))),
         false => failure,
     };
-    failure.hint(Remedy::remove(other.id, Only::NobodyJoins).to_string())
+    failure.hint(Remedy::remove(other.id, Only::NobodyJoins))
 }
 
 /// Returns the failure for a member that another operator or tool has removed. This run must not add it again without
@@ -359,20 +358,21 @@ pub(super) fn removed_by_other(id: MemberId) -> Failure {
 /// the member counts as a learner.
 fn promoted_by_others(id: MemberId) -> UndoError {
     UndoError {
-        error: format!("member {id} is a voter now"),
-        remedy: format!("run {} to verify it; runner does not remove a voter", runner!("resume")),
+        error: message!("member {id} is a voter now"),
+        remedy: message!("run {} to verify it; runner does not remove a voter", runner!(Resume)),
     }
 }
 
-fn by_hand(run: &Run, error: &str) -> UndoError {
+fn by_hand(run: &Run, error: impl Into<Message>) -> UndoError {
+    let error = error.into();
     let what = match run.journal.state().added {
         Some(id) => {
-            format!("run {} when the cluster answers again; or, {}", runner!("rollback"), Remedy::remove(id, Only::Learner))
+            message!("run {} when the cluster answers again; or, {}", runner!(Rollback), Remedy::remove(id, Only::Learner))
         }
-        None => format!(
+        None => message!(
             "run {} when the cluster answers again: it finds and removes the member that an unanswered request may have added",
             Remedy::Rollback
         ),
     };
-    UndoError { error: format!("the member could not be removed: {error}"), remedy: what }
+    UndoError { error: message!("the member could not be removed: {}", error), remedy: what }
 }

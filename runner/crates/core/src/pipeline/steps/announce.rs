@@ -4,6 +4,7 @@
 use tokio::time::Instant;
 
 use crate::event::{Event, EventKind};
+use crate::message::Message;
 use crate::pipeline::describe::describe_end;
 use crate::pipeline::findings;
 use crate::pipeline::run::Run;
@@ -11,7 +12,7 @@ use crate::terms::{FailurePolicy, VerdictKind};
 
 /// Passes all events of the run to every notifier. `finished` is the last event, which the event sink has not received
 /// yet.
-pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
+pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event<Message>) {
     let limit = run.plan.limits.timeouts.announce;
     let cancel = run.cancel.clone();
     let until = Instant::now() + limit;
@@ -23,7 +24,7 @@ pub(in crate::pipeline) async fn announce(run: &mut Run, finished: &Event) {
     // Without the facts, a notifier still gets the news.
     let _ = cancel.run_until_cancelled(tokio::time::timeout(limit / 3, describe_end(run))).await;
     let mut events = run.reports.events.clone();
-    events.push((run.services.complete_event)(finished.clone()));
+    events.push(finished.clone().render(&*run.services.outside_renderer));
     let told = run.services.policy.notify(&run.facts, &events, None);
     let answers = tokio::select! {
         biased;

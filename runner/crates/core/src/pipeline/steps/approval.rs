@@ -11,13 +11,12 @@ use super::policy;
 use crate::change::{InitiatorKind, Notice};
 use crate::cluster::{MemberId, View};
 use crate::decision::{Round, Ruling, conclude_round};
-use crate::pipeline::Timeouts;
 use crate::pipeline::describe::describe_change;
 use crate::pipeline::run::Run;
 use crate::pipeline::run::state::Due;
-use crate::pipeline::{Failure, Sample, findings, notices};
-use crate::runner;
+use crate::pipeline::{Failure, Sample, Timeouts, findings, notices};
 use crate::terms::{Mode, OnApprovalTimeout, Outcome};
+use crate::{message, runner};
 
 /// The longest time for which a watcher does not ask plugins that name no time themselves.
 const MAX_WATCHER_PAUSE: Duration = Duration::from_secs(1);
@@ -118,11 +117,11 @@ fn not_approved(run: &Run, reasons: &[String]) -> Failure {
         OnApprovalTimeout::Undo => Failure::new(Outcome::TimedOut, text),
         OnApprovalTimeout::Leave => run.offer_recovery(
             Failure::new(Outcome::Stuck, format!("{text}; the learner stays, without a vote")),
-            &format!(
+            &message!(
                 "{} asks the plugins again, {} undoes the join; until then, a watcher may promote the learner \
                  under its own policy",
-                runner!("resume"),
-                runner!("rollback")
+                runner!(Resume),
+                runner!(Rollback)
             ),
         ),
     }

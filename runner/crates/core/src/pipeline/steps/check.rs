@@ -112,7 +112,7 @@ impl Action for Check {
         }
         let mut counts = Counts::default();
         findings::tell_all(run, &built_in, &mut counts);
-        let refused = find_refusal(Outcome::CheckRefused, "", &built_in);
+        let refused = find_refusal(Outcome::CheckRefused, &built_in);
         plugin_checks::conclude(run, &view, answers, refused, &mut counts).await?;
         notices::send(run, Notice::ChangeStarted);
         Ok(counts.summary(run.services.shown_warnings.load(Ordering::Relaxed)))

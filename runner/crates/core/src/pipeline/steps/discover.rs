@@ -3,13 +3,13 @@
 use async_trait::async_trait;
 
 use crate::cluster::{Class, Reason};
+use crate::code::Code;
 use crate::human::count_noun;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::{Failure, Finding};
-use crate::refusal::Code;
 use crate::terms::{Outcome, Step};
 
 /// Finds the cluster. Changes nothing, so there is nothing to undo.
@@ -46,7 +46,7 @@ impl Action for Discover {
         };
         let unusable = view.silent.iter().map(|error| Finding {
             remedy: error.advise(),
-            ..Finding::warning("endpoint-silent", format!("a given endpoint cannot be used: {error}"))
+            ..Finding::warning(Code::EndpointSilent, format!("a given endpoint cannot be used: {error}"))
         });
         findings::tell_all(run, &unusable.collect::<Vec<_>>(), &mut Counts::default());
         let leader = view.leader_view().map_or_else(|| "none".to_owned(), |m| m.member.label());

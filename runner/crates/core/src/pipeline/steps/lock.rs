@@ -5,6 +5,8 @@ use async_trait::async_trait;
 
 use super::check;
 use crate::cluster::Class;
+use crate::message;
+use crate::message::Message;
 use crate::pipeline::Failure;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::plan::workflow::Role;
@@ -127,16 +129,17 @@ pub(in crate::pipeline) async fn release(run: &mut Run) -> Result<(), UndoError>
         };
         match run.noted(released) {
             Ok(()) => return Ok(()),
-            Err(error) if error.class() == Class::Fatal => return Err(undo_error(&error.to_string())),
+            Err(error) if error.class() == Class::Fatal => return Err(undo_error(error.to_string())),
             Err(error) => backoff.wait(run, &error.to_string()).await.map_err(|f| undo_error(&f.message))?,
         }
     }
 }
 
-fn undo_error(error: &str) -> UndoError {
+fn undo_error(error: impl Into<Message>) -> UndoError {
+    let error = error.into();
     UndoError {
-        error: format!("the join lock could not be released: {error}"),
-        remedy: "do nothing: its lease expires by itself within seconds".to_owned(),
+        error: message!("the join lock could not be released: {}", error),
+        remedy: "do nothing: its lease expires by itself within seconds".into(),
     }
 }
 

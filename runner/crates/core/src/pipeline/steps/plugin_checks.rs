@@ -3,18 +3,17 @@
 use std::sync::Arc;
 
 use super::policy;
-use crate::Problem;
 use crate::change::ChangeKind;
 use crate::clock::{self, Moment};
 use crate::cluster::View;
+use crate::code::Code;
 use crate::decision::{Ruling, conclude_checks};
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
-use crate::pipeline::{Answer, Failure, Finding, Newcomer, monitor, repair};
-use crate::refusal::Code;
-use crate::runner;
+use crate::pipeline::{Answer, Failure, Finding, Newcomer, PluginFinding, monitor, repair};
 use crate::summary::UnusablePlugin;
 use crate::terms::{Mode, Outcome, VerdictKind};
+use crate::{Problem, message, runner};
 
 /// The fewest voters that survive the loss of one.
 const MIN_TOLERANT_VOTERS: usize = 3;
@@ -23,7 +22,7 @@ const MIN_TOLERANT_VOTERS: usize = 3;
 pub(super) struct Answers {
     /// The plugins that cannot be used and that the change can do without, or else those that stop it.
     left_out: Result<Vec<Problem>, Problem>,
-    answers: Vec<Answer<Vec<Finding>>>,
+    answers: Vec<Answer<Vec<PluginFinding>>>,
 }
 
 /// Starts to ask the plugins in monitor mode. Returns the question to the enforced ones, which
@@ -94,14 +93,14 @@ fn describe_question(run: &Run, view: &View) -> (Arc<View>, Newcomer) {
 }
 
 /// Fails if a plugin cannot be used. A repair or an override only gets a warning, unless the plugin has a say in the change.
-pub(super) fn require_usable(run: &mut Run, answers: Answers) -> Result<Vec<Answer<Vec<Finding>>>, Failure> {
+pub(super) fn require_usable(run: &mut Run, answers: Answers) -> Result<Vec<Answer<Vec<PluginFinding>>>, Failure> {
     run.checks.is_unadmitted |= answers.left_out.is_err() && run.policy().has_added_rules;
     let left_out = answers.left_out.map_err(|problem| problem.into_failure(Outcome::BadInput));
     let left_out = left_out.map_err(|it| if policy::is_overridden(run) { it } else { policy::offer_override(run, it) })?;
     for problem in left_out {
         let finding = Finding {
             remedy: problem.hints.into_iter().next(),
-            ..Finding::warning("plugins-unusable", format!("a plugin is left out: {}", problem.message))
+            ..Finding::warning(Code::PluginsUnusable, message!("a plugin is left out: {}", problem.message))
         };
         findings::tell_all(run, &[finding], &mut Counts::default());
     }
@@ -119,7 +118,7 @@ async fn refuse_mistakes(run: &mut Run, view: &View) -> Result<(), Failure> {
         policy::warn_once(run, Code::PolicyUnusable.name(), &plugin.problem.message);
     }
     let Some(problem) = stopping.into_iter().map(|plugin| plugin.problem).reduce(Problem::and) else { return Ok(()) };
-    let hint = format!("correct the policy, and test it with {}", runner!("policy check FILE"));
+    let hint = message!("correct the policy, and test it with {}", runner!(PolicyCheck, "FILE"));
     policy::refuse_unless_urgent(run, view, Failure::refusal(Code::PolicyUnusable, problem).hint(hint)).await
 }
 
@@ -128,7 +127,7 @@ async fn refuse_mistakes(run: &mut Run, view: &View) -> Result<(), Failure> {
 pub(super) async fn conclude(
     run: &mut Run,
     view: &View,
-    answers: Vec<Answer<Vec<Finding>>>,
+    answers: Vec<Answer<Vec<PluginFinding>>>,
     refused: Option<Failure>,
     counts: &mut Counts,
 ) -> Result<(), Failure> {
@@ -139,7 +138,8 @@ pub(super) async fn conclude(
     findings::tell_monitored(run, monitor::GRACE).await;
     let Some(failure) = conclude_checks(&rulings, run.checks.objection.take().or(refused)) else { return Ok(()) };
     let is_of_plugin = matches!(failure.outcome, Outcome::PluginRefused | Outcome::PluginFailed);
-    let names_override = failure.hints.iter().any(|hint| hint.contains("--override-policy"));
+    let refusing = rulings.iter().find(|ruling| ruling.verdict == VerdictKind::Reject);
+    let names_override = failure.outcome == Outcome::PluginRefused && refusing.is_some_and(Ruling::advises_override);
     // A dead voter needs a printed way to its repair.
     if is_of_plugin && !names_override && !policy::is_overridden(run) && repair::is_urgent(run, view).await {
         return Err(policy::offer_override(run, failure));

@@ -8,10 +8,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use super::{Sync, check, plugin_checks, standing_policy, stored_policies};
-use crate::Problem;
 use crate::change::InitiatorKind;
 use crate::cluster::{MemberId, View};
+use crate::code::Code;
+use crate::finding::describe_warning;
 use crate::history::{MemberRequest, MemberRole};
+use crate::message::Message;
 use crate::pipeline::describe::{describe_change, update_facts};
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::plan::workflow::Role;
@@ -20,8 +22,8 @@ use crate::pipeline::run::Run;
 use crate::pipeline::run::state::Due;
 use crate::pipeline::step::Action as _;
 use crate::pipeline::{Failure, Refreshed, backup, history, recent_history, repair};
-use crate::refusal::Code;
 use crate::terms::Mode;
+use crate::{Problem, message};
 
 /// How long the health checks' answers count as fresh.
 pub(super) const MAX_ANSWER_AGE: Duration = Duration::from_secs(1);
@@ -108,8 +110,8 @@ pub(super) async fn follow(run: &mut Run, reads_files: bool) -> bool {
     stored_policies::poll(run).await;
     let (has_changed, file_error) = refresh(run, reads_files).await;
     if let Some(problem) = file_error {
-        let text = format!("{}; mend it before the approval, or the change is refused", problem.message);
-        warn_once(run, "policy-unusable", &text);
+        let text = message!("{}; mend it before the approval, or the change is refused", problem.message);
+        warn_once(run, Code::PolicyUnusable.name(), &text);
     }
     has_changed
 }
@@ -121,7 +123,7 @@ async fn refresh(run: &mut Run, reads_files: bool) -> (bool, Option<Problem>) {
         Arc::clone(&run.services.policy).refresh(&run.change(), stored, reads_files).await;
     run.services.policy = policy;
     if let Some(problem) = &mut file_error {
-        problem.message.insert_str(0, "the policy has changed since the run began, and cannot be used: ");
+        problem.message.prepend("the policy has changed since the run began, and cannot be used: ");
     }
     let Some(update) = update else { return (false, file_error) };
 
@@ -143,9 +145,10 @@ pub(super) fn is_overridden(run: &Run) -> bool {
     run.policy().input.override_reason.is_some()
 }
 
-pub(super) fn warn_once(run: &mut Run, code: &str, message: &str) {
-    if run.checks.warnings.insert(message.to_owned()) {
-        findings::warn(run, code, message);
+/// `name` is that of a code, or of a failure's outcome.
+pub(super) fn warn_once(run: &mut Run, name: &'static str, message: &Message) {
+    if run.checks.warnings.insert(message.clone()) {
+        run.emit(describe_warning(name, message.clone()));
     }
 }
 
@@ -169,7 +172,7 @@ fn refuse(run: &mut Run, refusal: Failure) -> Result<(), Failure> {
 /// Does the same, but lets a repair go on with a warning.
 pub(super) async fn refuse_unless_urgent(run: &mut Run, view: &View, refusal: Failure) -> Result<(), Failure> {
     if repair::is_urgent(run, view).await {
-        warn_once(run, refusal.name_code(), &format!("{}; that alone stops no repair and no resumed run", refusal.message));
+        warn_once(run, refusal.name_code(), &message!("{}; that alone stops no repair and no resumed run", refusal.message));
         return Ok(());
     }
     refuse(run, refusal)

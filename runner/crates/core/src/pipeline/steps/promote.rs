@@ -8,10 +8,9 @@ use super::add_learner::removed_by_other;
 use super::look::look_again;
 use super::{Sync, check, lock, policy};
 use crate::cluster::{Member, MemberId, MemberList, Reason};
+use crate::code::Code;
 use crate::history::{MemberRequest, MemberRole};
 use crate::pipeline::backoff::Backoff;
-use crate::pipeline::findings;
-use crate::pipeline::forecast;
 use crate::pipeline::gate::{GateDecision, Window};
 use crate::pipeline::journal::Record;
 use crate::pipeline::learner_link::ONE_WAY_TIMEOUT;
@@ -19,7 +18,7 @@ use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::proof::{Gaps, Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, history};
+use crate::pipeline::{Failure, findings, forecast, history};
 use crate::terms::{Outcome, Step};
 
 /// Gives the learner its vote. There is no undo.
@@ -136,7 +135,7 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
             Ok(Proof::Missing { reason } | Proof::OneWay { reason } | Proof::Refused { reason }) => {
                 // The steady period before this has ended, and the leader may be another one.
                 (run.member.window, run.view) = (Window::default(), None);
-                backoff.wait(run, last_missing.insert(reason)).await?;
+                backoff.wait(run, &*last_missing.insert(reason)).await?;
                 continue;
             }
             Err(error) => {
@@ -181,13 +180,13 @@ fn warn_of_gaps(run: &mut Run, gaps: &Gaps) {
              the learner and hears it",
             gaps.voters_without_metrics.join(", ")
         );
-        findings::warn(run, "links-not-checked", &text);
+        findings::warn(run, Code::LinksNotChecked, &text);
     }
     if let Some(error) = &gaps.member_list_error {
         let text = format!(
             "not checked: whether the learner has the leader's member list, because its peer port cannot be read: {error}"
         );
-        findings::warn(run, "not-checked", &text);
+        findings::warn(run, Code::NotChecked, &text);
     }
 }
 

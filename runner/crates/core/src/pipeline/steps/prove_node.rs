@@ -4,14 +4,13 @@ use async_trait::async_trait;
 
 use super::verify::Verify;
 use super::{lock, policy};
-use crate::Problem;
 use crate::cluster::Member;
 use crate::pipeline::Failure;
 use crate::pipeline::backoff::{Backoff, observed};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::runner;
 use crate::terms::{Outcome, Step};
+use crate::{Problem, message, runner};
 
 /// Waits until the node works that takes the place of this member's node. There is nothing to undo.
 pub(in crate::pipeline) struct ProveNode<'a>(pub(in crate::pipeline) &'a Member);
@@ -40,7 +39,7 @@ impl Action for ProveNode<'_> {
 
             let waited = wait_for_node(run).await;
             waited.map_err(|failure| match is_down {
-                true => failure.hint(format!("if {old} is permanently down, run {}", runner!("remove {}", self.0.id))),
+                true => failure.hint(message!("if {old} is permanently down, run {}", runner!(Remove, self.0.id))),
                 false => failure,
             })?;
             Ok(format!("the node {new} works"))
@@ -75,5 +74,5 @@ pub(in crate::pipeline) fn keep_open(failure: Failure, state: &str) -> Failure {
         kept if kept == Outcome::Interrupted || is_refusal(kept) => kept,
         _ => Outcome::Stuck,
     };
-    Problem { message: format!("{state}: {}", failure.message), hints: failure.problem.hints }.into_failure(outcome)
+    Problem { message: message!("{state}: {}", failure.message), hints: failure.problem.hints }.into_failure(outcome)
 }

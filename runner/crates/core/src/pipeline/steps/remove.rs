@@ -14,8 +14,8 @@ use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::versions::find_untested;
 use crate::pipeline::{Failure, Interrupt, Services, backup, departure, notices, repair};
-use crate::runner;
 use crate::terms::{Outcome, Step};
+use crate::{message, runner};
 
 /// Checks that this member can leave, and asks the health checks that judge its removal.
 pub(in crate::pipeline) struct CheckRemoval<'a>(pub(in crate::pipeline) &'a Member);
@@ -65,10 +65,10 @@ impl Action for CheckRemoval<'_> {
         let concluded = plugin_checks::conclude(run, &view, answers, None, &mut Counts::default()).await;
         let is_lost_voter = member.voter() && run.workflow.is_leaving_as_down();
         concluded.map_err(|failure| match failure.outcome {
-            Outcome::PluginRefused if is_lost_voter => failure.hint(format!(
+            Outcome::PluginRefused if is_lost_voter => failure.hint(message!(
                 "the policy may still allow the replacement of a dead voter, as {} shows: run {} on a new node",
-                runner!("status").mentioned(),
-                runner!("replace {}", member.id).elsewhere()
+                runner!(Status).mentioned(),
+                runner!(Replace, member.id).on_new_node()
             )),
             Outcome::PluginFailed if !is_urgent => {
                 failure.hint("if that plugin is not meant for removals, give it `operations: [join, replace, promote]`")
@@ -99,7 +99,7 @@ impl Action for Remove<'_> {
             locked(&*cluster, &*lock, &endpoints, Removal { chosen: member, condition, cancel: &interrupt.undo }, run);
 
         let Some(ended) = interrupt.leave.run_until_cancelled(removal).await else {
-            let text = format!("interrupted; the member may have been removed: look at {}", runner!("status"));
+            let text = message!("interrupted; the member may have been removed: look at {}", runner!(Status));
             return Err(Failure::new(Outcome::Interrupted, text));
         };
         ended.map(|()| format!("member {}", member.id)).map_err(|error| findings::report(run, error))

@@ -208,7 +208,7 @@ async fn remove_member(run: &mut Run, old: &Member, condition: While) -> Result<
         Err(error) if error.outcome != Outcome::Overtaken => {
             let mut failure = crate::pipeline::findings::report(run, error);
             if requested {
-                failure.message.push_str("; its removal was requested, and may still take effect");
+                failure.message.push("; its removal was requested, and may still take effect");
             }
             Err(failure)
         }

@@ -1,14 +1,14 @@
 //! Finds out whether a node lacks the standing policy that the cluster's other nodes have.
 
 use crate::cluster::{Class, View};
+use crate::code::Code;
 use crate::history::ClusterHistory;
 use crate::pipeline::Failure;
 use crate::pipeline::backoff::{Backoff, observed};
 use crate::pipeline::run::Run;
-use crate::refusal::Code;
-use crate::runner;
 use crate::terms::Step;
 use crate::text::one_line;
+use crate::{message, runner};
 
 /// Anybody who can write to etcd chooses the path and the author of an entry.
 const MAX_TEXT_CHARS: usize = 200;
@@ -44,6 +44,6 @@ pub(super) async fn find_objection(run: &mut Run, view: &View) -> Result<Option<
     let refusal = Failure::refusal(Code::PolicyMissing, message)
         .hint(format!("copy {file} from {host} to this node, with the files that it names"))
         .hint("if a profile names that file under `paths.policy`, this node needs that profile, too")
-        .hint(format!("if the nodes need no policy file any more, run {}", runner!("policy require --lift")));
+        .hint(message!("if the nodes need no policy file any more, run {}", runner!(PolicyRequire, "--lift")));
     Ok(Some(refusal))
 }

@@ -8,17 +8,17 @@ use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::add_learner::removed_by_other;
-use crate::Problem;
 use crate::cluster::{Cluster, Member, MemberList};
+use crate::message::Message;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::journal::Record;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
 use crate::pipeline::{DataDir, Discard, Failure, Guarded, Launcher, MemberSpec, Running};
-use crate::runner;
 use crate::serving::choose_retry_delay;
 use crate::terms::{Outcome, Step};
+use crate::{Problem, message, runner};
 
 /// Starts the member; the undo stops it and removes what it wrote.
 pub(in crate::pipeline) struct StartMember<'a>(pub(in crate::pipeline) &'a dyn Launcher);
@@ -84,10 +84,10 @@ impl Action for StartMember<'_> {
                     .wait(run, "the member is not running yet: whatever started it before this run must start it again")
                     .await;
                 waited.map_err(|failure| {
-                    failure.hint(format!(
+                    failure.hint(message!(
                         "start it the way it was started before; then run {}, or {} if this run was undone",
-                        runner!("resume"),
-                        runner!("join")
+                        runner!(Resume),
+                        runner!(Join)
                     ))
                 })?;
                 continue;
@@ -97,7 +97,7 @@ impl Action for StartMember<'_> {
             }
             if let Err(mut failure) = backoff.wait_for(run, waits_for, &mut serves).await {
                 if failure.outcome == Outcome::TimedOut {
-                    failure.hints.push("the member's log says what it is waiting for".to_owned());
+                    failure.hints.push("the member's log says what it is waiting for".into());
                     failure.hints.extend(launcher.where_to_look().await);
                 }
                 return Err(failure);
@@ -151,10 +151,10 @@ impl Reversible for StartMember<'_> {
 /// Returns the error for a stop or a discard that failed. The remedy is another rollback, because it first checks whose
 /// process and data these are, which the operator would otherwise have to do.
 fn failed(error: Problem) -> UndoError {
-    let again = format!("run {} again", runner!("rollback"));
+    let again = message!("run {} again", runner!(Rollback));
     let remedy = match error.hints.as_slice() {
         [] => again.to_owned(),
-        hints => format!("{}; then {again}", hints.join("; ")),
+        hints => message!("{}; then {}", Message::join(hints, "; "), again),
     };
     UndoError { error: error.message, remedy }
 }

@@ -5,12 +5,11 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
 use crate::cluster::{Reason, View};
-use crate::pipeline::Failure;
+use crate::code::Code;
 use crate::pipeline::backoff::{Backoff, observed};
-use crate::pipeline::findings;
 use crate::pipeline::run::Run;
+use crate::pipeline::{Failure, findings};
 use crate::policy_keys::{PolicyKeys, StoredEntry};
-use crate::refusal::Code;
 use crate::terms::Step;
 
 /// How often the keys are read while the run waits for their gate, or for an approval.
@@ -39,7 +38,7 @@ pub(super) async fn read_keys(run: &mut Run, view: &View) -> Result<PolicyKeys, 
 /// Notes that the cluster stores these policies now.
 pub(super) fn remember(run: &mut Run, stored: Vec<StoredEntry>) {
     if run.checks.stored.as_ref().is_some_and(|(before, _)| *before != stored) {
-        findings::warn(run, "policy-changed", "the cluster's policies have changed since the run began: today's apply");
+        findings::warn(run, Code::PolicyChanged, "the cluster's policies have changed since the run began: today's apply");
     }
     run.checks.stored = Some((stored, Instant::now()));
 }

@@ -11,9 +11,12 @@ use super::approval::Approval;
 use super::look::{Seen, look};
 use super::patience::{PUBLISHES_AGAIN, Patience, etcds_wait};
 use super::time_left::TimeLeft;
-use crate::cluster::remedy::{Only, Remedy};
+use crate::cluster::remedy::Remedy;
 use crate::cluster::{Member, MemberId, MemberMetrics};
+use crate::code::Code;
 use crate::event::{EventKind, Progress};
+use crate::message;
+use crate::message::{Message, Only};
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::describe::read_metrics;
 use crate::pipeline::findings::warn;
@@ -222,7 +225,7 @@ impl Watch {
         } else if now - *self.silent.get_or_insert(now) >= SILENCE {
             self.silent = Some(now);
             let reason = "the member has the data but does not serve clients yet; etcd takes up to 7 s for that".to_owned();
-            run.emit(EventKind::Waiting { step: Step::Sync, reason, left: None });
+            run.emit(EventKind::Waiting { step: Step::Sync, reason: reason.into(), left: None });
         }
     }
 
@@ -233,7 +236,7 @@ impl Watch {
             self.lock_lost = true;
             warn(
                 run,
-                "lock-lost",
+                Code::LockLost,
                 "the join lock was lost: its lease has ended; runner queues for it again before the promotion",
             );
         }
@@ -303,7 +306,7 @@ impl Watch {
             self.patience.renew();
             let reason =
                 "the member has the data but does not serve clients; restarted, because etcd would wait for up to 7 s";
-            run.emit(EventKind::Waiting { step: Step::Sync, reason: reason.to_owned(), left: None });
+            run.emit(EventKind::Waiting { step: Step::Sync, reason: reason.into(), left: None });
         }
         Ok(())
     }
@@ -410,11 +413,12 @@ fn pays_off(launcher: &dyn Launcher, seen: &Seen, age: Duration) -> bool {
 /// Returns the advice for a member that another operator or tool has started again without its log. The leader
 /// continues from where that log ended, so etcd stops at every start (`tocommit(N) is out of range`), and is started
 /// again each time.
-fn anew(id: MemberId) -> String {
+fn anew(id: MemberId) -> Message {
     let remedy = Remedy::remove(id, Only::Learner);
-    format!(
+    message!(
         "the member had started before this run: if its log says `tocommit(…) is out of range`, it has since lost its data, for example by \
-         `kubeadm reset`, and never catches up; then, {remedy}, stop its etcd on this node, move its data directory aside, wait for 5 s \
-         and run the join again, which adds a new member"
+         `kubeadm reset`, and never catches up; then, {}, stop its etcd on this node, move its data directory aside, wait for 5 s \
+         and run the join again, which adds a new member",
+        remedy
     )
 }

@@ -7,6 +7,7 @@ use tokio::time::Instant;
 
 use super::approval::ask_round;
 use super::look::look_again;
+use crate::code::Code;
 use crate::decision::Round;
 use crate::pipeline::backoff::observed;
 use crate::pipeline::gate::GateDecision;
@@ -47,7 +48,7 @@ impl Action for TryPromotion {
                 GateDecision::Closed { reason } if Instant::now() >= deadline => {
                     let text =
                         format!("the promotion plugins were not asked, and a real run would wait for the gate: {reason}");
-                    findings::warn(run, "would-wait", &text);
+                    findings::warn(run, Code::WouldWait, &text);
                     return Ok("the gate is closed".to_owned());
                 }
                 GateDecision::Closed { .. } => run.pause(run.plan.limits.gate.interval).await?,
@@ -58,7 +59,7 @@ impl Action for TryPromotion {
             Round::Approved => {}
             Round::Refused(failure) => return Err(failure),
             Round::Waiting { reasons, .. } => {
-                findings::warn(run, "would-wait", &format!("a real run would wait for {}", reasons.join("; ")));
+                findings::warn(run, Code::WouldWait, format!("a real run would wait for {}", reasons.join("; ")));
             }
         }
         Ok("the gate is open".to_owned())

@@ -6,12 +6,13 @@ use async_trait::async_trait;
 use futures::future::join_all;
 
 use crate::cluster::{MemberId, MemberView, View};
+use crate::message::Message;
 use crate::pipeline::Failure;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::runner;
 use crate::terms::{Outcome, Step};
+use crate::{message, runner};
 
 /// Verifies the new voter. There is no undo: for a voter, the step can only be repeated.
 pub(in crate::pipeline) struct Verify;
@@ -101,23 +102,24 @@ fn gone(run: &Run) -> Failure {
     let id = run.journal.state().member().map(|id| id.to_string()).unwrap_or_default();
     run.offer_recovery(
         Failure::new(Outcome::Stuck, format!("member {id} was promoted but is no longer in the member list")),
-        &format!(
+        &message!(
             "another operator or tool removed it: find out which before joining again; {} moves \
              its data aside and closes the run",
-            runner!("rollback")
+            runner!(Rollback)
         ),
     )
 }
 
 /// Returns the failure for a voter that could not be verified.
-fn unverified(run: &Run, reason: &str) -> Failure {
+fn unverified(run: &Run, reason: impl Into<Message>) -> Failure {
+    let reason = reason.into();
     run.offer_recovery(
-        Failure::new(Outcome::Stuck, format!("the member is a voter, but could not be verified: {reason}")),
-        &format!(
+        Failure::new(Outcome::Stuck, message!("the member is a voter, but could not be verified: {}", reason)),
+        &message!(
             "runner does not remove a voter; if it is not running, start it with {}; after fixing \
              the cause, verify it with {}",
-            runner!("start"),
-            runner!("resume")
+            runner!(Start),
+            runner!(Resume)
         ),
     )
 }

@@ -1,13 +1,13 @@
 //! How a workflow ends, and the sentences that several workflows use for that.
 
-use crate::Problem;
 use crate::cluster::Member;
 use crate::event::{EndDetails, EventKind};
+use crate::message::Message;
 use crate::pipeline::run::Run;
 use crate::pipeline::{Conclusion, Failure};
-use crate::runner;
 use crate::terms::Outcome;
 use crate::text::is_plain_name;
+use crate::{Problem, message, runner};
 
 /// The end of a workflow.
 pub(in crate::pipeline) struct Ending {
@@ -21,19 +21,24 @@ pub(in crate::pipeline) struct Ending {
 impl Ending {
     /// Ends a run that failed before its first step.
     pub(in crate::pipeline) fn without_change(mut failure: Failure) -> Self {
-        failure.message.push_str("; nothing was changed");
+        failure.message.push("; nothing was changed");
         Self { conclusion: failure.conclude(), is_changed: false, stays_open: false }
     }
 
     /// Ends a run that has reached its goal. `departed` is a member that has left in it.
-    pub(super) fn succeed(run: &Run, outcome: Outcome, message: String, departed: Option<&Member>) -> Self {
+    pub(super) fn succeed(run: &Run, outcome: Outcome, message: impl Into<Message>, departed: Option<&Member>) -> Self {
+        let message = message.into();
         let hints = departed.and_then(|old| advise_on_old_node(run, old)).into_iter().collect();
-        Self { conclusion: Conclusion { outcome, problem: Problem { message, hints } }, is_changed: true, stays_open: false }
+        Self {
+            conclusion: Conclusion { outcome, problem: Problem { message: message, hints } },
+            is_changed: true,
+            stays_open: false,
+        }
     }
 }
 
 /// Returns the last event of a run.
-pub(in crate::pipeline) fn describe_end(run: &Run, conclusion: &Conclusion, is_changed: bool) -> EventKind {
+pub(in crate::pipeline) fn describe_end(run: &Run, conclusion: &Conclusion, is_changed: bool) -> EventKind<Message> {
     EventKind::RunFinished {
         outcome: conclusion.outcome,
         exit_status: conclusion.outcome.exit_status(),
@@ -66,7 +71,7 @@ pub(super) async fn describe_loss(run: &mut Run) -> Option<String> {
 
 /// Says what to do on the node of a member that has left. Its etcd is started again and again
 /// there, and without its data a first member's may found a second cluster.
-fn advise_on_old_node(run: &Run, old: &Member) -> Option<String> {
+fn advise_on_old_node(run: &Run, old: &Member) -> Option<Message> {
     if !old.started() || old.has_peer_urls(&run.plan.peer_urls) {
         return None;
     }
@@ -76,5 +81,5 @@ fn advise_on_old_node(run: &Run, old: &Member) -> Option<String> {
     } else {
         format!("the node of {}", old.label())
     };
-    Some(format!("next, run {} on {node}, as soon as that node is up", runner!("leave").elsewhere()))
+    Some(message!("next, run {} on {node}, as soon as that node is up", runner!(Leave).elsewhere()))
 }

@@ -11,8 +11,8 @@ use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, run_steps, undo_step};
 use crate::pipeline::steps::{self, CheckFor, ReplaceBeforePromotion};
 use crate::pipeline::{Failure, Interrupt};
-use crate::runner;
 use crate::terms::Outcome;
+use crate::{message, runner};
 
 /// The steps before any member changes.
 const PREPARATION: [&dyn Action; 6] = [
@@ -58,21 +58,24 @@ async fn fail(run: &mut Run, mut failure: Failure, initiator: Initiator) -> Endi
     let is_changed = is_promoted || loss.is_some();
 
     if run.member.promotion_sent && !is_promoted {
-        failure.message.push_str(&format!("; the promotion of {} was requested, and may still take effect", run.plan.name));
+        failure.message.push(format!("; the promotion of {} was requested, and may still take effect", run.plan.name));
     } else if !is_changed {
-        failure.message.push_str("; nothing was changed");
+        failure.message.push("; nothing was changed");
     }
-    failure.message.extend(loss.iter().map(|loss| format!("; {loss}")));
+    if let Some(loss) = &loss {
+        failure.message.push(format!("; {loss}"));
+    }
 
     // Do not suggest a retry after a failed check. A watcher retries by itself, within limits and
     // exceptions that the command would not know.
     if failure.outcome != Outcome::CheckRefused && initiator == Initiator::Operator {
         // Once the old voter has left, the learner gets its vote without it.
         let old = run.workflow.leaving_member().filter(|_| loss.is_none());
-        let replace = old.map(|old| format!(" --replace {}", old.id)).unwrap_or_default();
-        failure
-            .hints
-            .extend(name_in_command(run).map(|learner| format!("{} tries again", runner!("promote {learner}{replace}"))));
+        let replace = old.iter().flat_map(|old| ["--replace".to_owned(), old.id.to_string()]);
+        failure.hints.extend(
+            name_in_command(run)
+                .map(|learner| message!("{} tries again", runner!(Promote, learner).with_arguments(replace))),
+        );
     }
     Ending { conclusion: failure.conclude(), is_changed, stays_open: false }
 }

@@ -258,6 +258,8 @@ fn absolute(path: &Path) -> PathBuf {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -277,7 +279,7 @@ mod tests {
         let script =
             "import { send } from \"runner:plugin/http@0.1.1\";\nimport { log } from \"runner:plugin/logging@0.1.1\";";
         let trouble = declared(&project, script).unwrap_err();
-        assert!(trouble.message.contains("imports http"), "{trouble}");
+        assert!(trouble.message.plain().contains("imports http"), "{trouble:?}");
         project.capabilities.push(Capability::Http);
         assert_eq!(declared(&project, script), Ok(()));
     }

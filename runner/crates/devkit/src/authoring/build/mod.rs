@@ -4,13 +4,9 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use serde::Serialize;
-
-use super::files;
-use super::{Language, PROJECT_FILE, Project, go};
+use super::{Language, PROJECT_FILE, Project, files, go};
 use runner_config::grants::Capability;
-use runner_core::Problem;
-use runner_core::runner;
+use runner_core::{Problem, message, runner};
 use runner_host::{Description, Role};
 use wasm_encoder::{ComponentSection as _, CustomSection};
 
@@ -33,18 +29,13 @@ pub struct Job<'a> {
 }
 
 /// A finished component.
-#[derive(Clone, Debug, Serialize, derive_more::Display)]
-#[display("{description}")]
-#[serde(rename_all = "camelCase")]
+#[derive(Clone, Debug)]
 pub struct Built {
     /// The description of the component.
-    #[serde(flatten)]
     pub description: Description,
     /// How long the language's tools took.
-    #[serde(skip)]
     pub took: Duration,
     /// How long it took to compile the component for this machine. The compiled code is kept.
-    #[serde(skip)]
     pub compiled: Duration,
 }
 
@@ -174,8 +165,8 @@ fn source_of(project: &Project, path: &str) -> Result<PathBuf, Problem> {
     if file.is_file() {
         return Ok(file);
     }
-    Err(Problem::new(format!("{} is missing", file.display())).hint(format!(
+    Err(Problem::new(format!("{} is missing", file.display())).hint(message!(
         "run {} in another directory to see which files a project has",
-        runner!("plugin new {} --lang {}", project.name, project.language)
+        runner!(PluginNew, project.name, "--lang", project.language)
     )))
 }

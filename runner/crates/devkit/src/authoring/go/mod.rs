@@ -150,6 +150,8 @@ fn write_exports(job: &Job<'_>, dir: &Path, bindings: &[&str]) -> Result<std::pa
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
 
     #[test]
@@ -158,7 +160,7 @@ mod tests {
             assert_eq!(require_version(good), Ok(()), "{good}");
         }
         let old = require_version("go1.23.4").unwrap_err();
-        assert_eq!(old.message, "go1.23.4 is too old: Go plugins need Go 1.24 or newer");
-        assert_eq!(old.hints, GET);
+        assert_eq!(old.message.plain(), "go1.23.4 is too old: Go plugins need Go 1.24 or newer");
+        assert_eq!(old.hints.plain(), GET);
     }
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use runner_core::message::testing::Plain as _;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
@@ -83,8 +84,8 @@ async fn a_failure_names_the_phase_the_state_and_the_way_on() {
     };
     let told = async |line: &CommandLine| {
         let failure = run(line, CancellationToken::new()).await.0.unwrap_err().explain(line, "runner kubeadm-join …", false);
-        let hints: String = failure.hints.iter().take(2).map(|hint| format!("\nhint: {hint}")).collect();
-        format!("{} {}{hints}", failure.outcome.exit_status(), failure.message)
+        let hints: String = failure.hints.plain().iter().take(2).map(|hint| format!("\nhint: {hint}")).collect();
+        format!("{} {}{hints}", failure.outcome.exit_status(), failure.message.plain())
     };
     let program = fails("preflight");
     insta::assert_snapshot!(told(&lines(&program)[0]).await, @r"
@@ -144,8 +145,8 @@ async fn an_interrupt_ends_it_and_what_it_started() {
     assert_eq!(failure.outcome, Outcome::Interrupted);
     // A node whose etcd may be a voter must not be reset.
     let advised = |etcd_is_here| error.explain(&lines(&program)[0], "again", etcd_is_here).problem.hints[0].clone();
-    assert!(advised(false).contains("`kubeadm reset` removes"), "{}", advised(false));
-    assert_eq!(advised(true), DO_NOT_RESET);
+    assert!(advised(false).plain().contains("`kubeadm reset` removes"), "{:?}", advised(false));
+    assert_eq!(advised(true), DO_NOT_RESET.into());
     let pid = std::fs::read_to_string(child).unwrap();
     let gone = || {
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", pid.trim())).unwrap_or_default();
@@ -177,7 +178,7 @@ async fn the_program_is_asked_for_its_version_and_its_image() {
     let refused = async || {
         let failure = Program::inspect(Path::new(&program)).await.unwrap_err();
         assert_eq!(failure.outcome, Outcome::BadInput);
-        failure.message.replace(&folder.path().display().to_string(), "FOLDER")
+        failure.message.plain().replace(&folder.path().display().to_string(), "FOLDER")
     };
     says("v1.28.9");
     insta::assert_snapshot!(refused().await, @"FOLDER/kubeadm is kubeadm v1.28.9, but runner needs 1.29 or later");

@@ -10,7 +10,7 @@ use crate::static_pod::manifest::manifest;
 use crate::static_pod::pod_log::Starts;
 use crate::{blocking, data_dir, preflight, process_table};
 use runner_core::pipeline::{Launcher as _, MemberSpec, Started};
-use runner_core::{Problem, runner};
+use runner_core::{Problem, message, runner};
 
 impl StaticPodLauncher {
     /// Writes the manifest, unless something starts the member already.
@@ -79,10 +79,10 @@ impl StaticPodLauncher {
                 root.join(file.trim_start_matches('/')).try_exists().is_ok_and(|exists| !exists) && root.exists();
             if is_hidden && Path::new(&file).exists() && self.has_manifest()? {
                 return Err(Problem::new(format!("etcd cannot read {file}, because its pod still has the deleted directory"))
-                    .hint(format!(
+                    .hint(message!(
                         "check that the kubelet runs, and that {} shows any other voters as healthy; a cluster of one or two \
                          voters pauses until this etcd is back",
-                        runner!("status")
+                        runner!(Status)
                     ))
                     .hint(format!(
                         "then end etcd with `kill {pid}`: the kubelet starts etcd again, with the new directory, which can take more \

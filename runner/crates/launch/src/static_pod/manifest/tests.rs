@@ -1,3 +1,5 @@
+use runner_core::message::testing::Plain as _;
+
 use super::*;
 use crate::{MemberTls, PodPatch};
 
@@ -184,7 +186,7 @@ fn the_operators_flags_come_last_and_win_over_kubeadms() {
     assert_eq!(all.last().unwrap(), "--quota-backend-bytes=1");
     let mut config = config("3.6.5");
     config.member.extra_args = vec!["--name=x".to_owned()];
-    assert!(written(&config, "3.6.5", true).unwrap_err().message.contains("runner sets it itself"));
+    assert!(written(&config, "3.6.5", true).unwrap_err().message.plain().contains("runner sets it itself"));
 }
 
 #[test]
@@ -217,7 +219,10 @@ fn what_the_pod_cannot_see_is_refused() {
     if let Some(tls) = &mut scattered.member.tls {
         tls.ca = "/ca.crt".into();
     }
-    assert_eq!(written(&scattered, "3.6.5", true).unwrap_err().message, "the pod cannot mount the directory of /ca.crt");
+    assert_eq!(
+        written(&scattered, "3.6.5", true).unwrap_err().message.plain(),
+        "the pod cannot mount the directory of /ca.crt"
+    );
 }
 
 /// A flag that one of the recorded configurations passes to etcd as an extra argument. runner has an option of its own
@@ -345,7 +350,7 @@ fn refused(name: &str, patch: &str) -> String {
     std::fs::write(folder.path().join(name), patch).unwrap();
     let config = StaticPodConfig { patches: PodPatch::read_all(folder.path()).unwrap(), ..config("3.6.5") };
     let problem = written(&config, "3.6.5", true).unwrap_err();
-    problem.message.replace(folder.path().to_str().unwrap(), "DIR")
+    problem.message.plain().replace(folder.path().to_str().unwrap(), "DIR")
 }
 
 #[test]
@@ -472,9 +477,9 @@ fn a_log_that_would_be_lost_is_refused() {
     let refused = |wal: &str, mounted| log(wal, mounted).unwrap_err().message;
     assert_eq!(log("/var/lib/etcd/fast/wal", None), Ok(()));
     assert_eq!(log("/fast/wal", Some(("/fast", "/fast", "Directory"))), Ok(()));
-    insta::assert_snapshot!(refused("/fast/wal", None), @"etcd's `--wal-dir` /fast/wal would be lost with its container: the pod does not mount it");
-    insta::assert_snapshot!(refused("/fast/wal", Some(("/mnt", "/fast", "Directory"))), @"etcd's `--wal-dir` /fast/wal has another path on the node");
-    insta::assert_snapshot!(refused("/fast/wal", Some(("/fast/wal", "/fast/wal", "Directory"))), @"etcd's `--wal-dir` /fast/wal is a mount point in the pod, which etcd cannot replace by its own directory");
-    insta::assert_snapshot!(refused("/fast/wal", Some(("/fast", "/fast", "DirectoryOrCreate"))), @"etcd's `--wal-dir` /fast/wal is in /fast, which the kubelet creates if it is missing: the pod could start without its log's disk");
-    insta::assert_snapshot!(refused("/proc/wal", Some(("/proc", "/proc", "Directory"))), @"etcd's `--wal-dir` /proc/wal is in /proc, which also exists while its disk is not mounted: the pod could start without its log's disk");
+    insta::assert_snapshot!(refused("/fast/wal", None).plain(), @"etcd's `--wal-dir` /fast/wal would be lost with its container: the pod does not mount it");
+    insta::assert_snapshot!(refused("/fast/wal", Some(("/mnt", "/fast", "Directory"))).plain(), @"etcd's `--wal-dir` /fast/wal has another path on the node");
+    insta::assert_snapshot!(refused("/fast/wal", Some(("/fast/wal", "/fast/wal", "Directory"))).plain(), @"etcd's `--wal-dir` /fast/wal is a mount point in the pod, which etcd cannot replace by its own directory");
+    insta::assert_snapshot!(refused("/fast/wal", Some(("/fast", "/fast", "DirectoryOrCreate"))).plain(), @"etcd's `--wal-dir` /fast/wal is in /fast, which the kubelet creates if it is missing: the pod could start without its log's disk");
+    insta::assert_snapshot!(refused("/proc/wal", Some(("/proc", "/proc", "Directory"))).plain(), @"etcd's `--wal-dir` /proc/wal is in /proc, which also exists while its disk is not mounted: the pod could start without its log's disk");
 }

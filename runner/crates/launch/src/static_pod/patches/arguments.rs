@@ -1,5 +1,8 @@
 //! Judges etcd's command line after the patches, by the values that etcd will use.
 
+use runner_core::message;
+use runner_core::message::Message;
+
 use crate::flags::{self, METRICS, WAL_DIR};
 use crate::url::{Listen, listen};
 
@@ -7,10 +10,10 @@ use crate::url::{Listen, listen};
 const HARMLESS: [&str; 3] = ["--auto-tls=false", "--peer-auto-tls=false", "--logger=zap"];
 
 /// Returns the patched command line with what runner needs of its own, or what the patches do wrong.
-pub(super) fn settle(ours: &[String], mut patched: Vec<String>) -> Result<Vec<String>, String> {
+pub(super) fn settle(ours: &[String], mut patched: Vec<String>) -> Result<Vec<String>, Message> {
     let describe_loss = |argument: &str| format!("change or remove etcd's argument {argument}");
     if let Some(program) = ours.first().filter(|program| !patched.contains(program)) {
-        return Err(describe_loss(program));
+        return Err(describe_loss(program).into());
     }
     let mut allowed = [ours, &HARMLESS.map(str::to_owned)].concat();
     // A member that joins takes its ids from the cluster, whatever its token is.
@@ -23,7 +26,7 @@ pub(super) fn settle(ours: &[String], mut patched: Vec<String>) -> Result<Vec<St
         let value = match given.last().copied() {
             _ if given == [own] || (flags::owned(name).is_none() && !flags::is_merged(name)) => continue,
             None if flags::is_merged(name) => own.to_owned(),
-            None => return Err(describe_loss(argument)),
+            None => return Err(describe_loss(argument).into()),
             Some(urls) if name == METRICS => keep_metrics_url(own, urls)?,
             Some(gates) if name == "feature-gates" => format!("{own},{gates}"),
             Some(urls) if name.starts_with("listen-") && own.split(',').all(|url| is_served(url, urls)) => urls.to_owned(),
@@ -36,10 +39,10 @@ pub(super) fn settle(ours: &[String], mut patched: Vec<String>) -> Result<Vec<St
 
     // The log's directory must be known to runner: it tells whose data is on the node.
     if flags::last(&patched, WAL_DIR) != flags::last(ours, WAL_DIR) {
-        return Err(format!("change etcd's argument --{WAL_DIR}"));
+        return Err(message!("change etcd's argument --{WAL_DIR}"));
     }
     let further: Vec<_> = patched.iter().filter(|argument| !allowed.contains(argument)).cloned().collect();
-    flags::arguments(Vec::new(), &further).map_err(|problem| format!("cannot be used: {problem}"))?;
+    flags::arguments(Vec::new(), &further).map_err(|problem| message!("cannot be used: {}", problem.message))?;
     Ok(patched)
 }
 

@@ -2,7 +2,7 @@
 
 use runner_core::cluster::{MemberId, View};
 use runner_core::pipeline::{Failure, Outcome};
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_launch::kubeadm::CommandLine;
 
 use super::NodeJoin;
@@ -46,9 +46,9 @@ impl NodeJoin<'_> {
     fn describe_hidden_join(&self, evidence: &str) -> Failure {
         let version = &self.program.version;
         Failure::new(Outcome::Stuck, format!("kubeadm {version} may have joined etcd in a hidden phase: {evidence}"))
-            .hint(format!(
+            .hint(message!(
                 "look at the members with {}, and do not `kubeadm reset` this node while its member votes",
-                runner!("status")
+                runner!(Status)
             ))
             .hint("use a runner version that knows this kubeadm, or complete the node with kubeadm itself")
     }

@@ -1,7 +1,7 @@
 //! Says before any change what this node lacks of a working control-plane node.
 
+use runner_core::code::Code;
 use runner_core::pipeline::{Failure, Finding};
-use runner_core::refusal::Code;
 use runner_kubernetes::explain_unready_node;
 use runner_kubernetes::static_pods::{Flags, parse_flags};
 use runner_launch::StaticPodLauncher;
@@ -55,7 +55,7 @@ impl NodeJoin<'_> {
             self.check_name_is_free(name).await?;
         }
         if let Some(message) = describe_missing_files(&own.list_missing_files()) {
-            findings.insert(0, Finding::warning(Code::ApiServerFileMissing.name(), message).with_remedy(COPY_HINT));
+            findings.insert(0, Finding::warning(Code::ApiServerFileMissing, message).with_remedy(COPY_HINT));
         }
 
         findings.extend(own.warn_of_missing_paths());
@@ -65,9 +65,9 @@ impl NodeJoin<'_> {
         for finding in findings {
             let refuse =
                 |code| Failure::refusal(code, finding.message.clone()).hint(finding.remedy.clone().unwrap_or_default());
-            match Code::from_name(&finding.code) {
-                Some(code @ Code::ApiServerFileMissing) if is_strict => refusals.push(refuse(code)),
-                Some(code @ Code::FlagsMissing) if is_strict && !self.purpose.ignores_missing_flags => {
+            match finding.code {
+                code @ Code::ApiServerFileMissing if is_strict => refusals.push(refuse(code)),
+                code @ Code::FlagsMissing if is_strict && !self.purpose.ignores_missing_flags => {
                     refusals.push(refuse(code).hint("if this node does not need those flags, pass --ignore-missing-flags"));
                 }
                 _ => warnings.push(finding),

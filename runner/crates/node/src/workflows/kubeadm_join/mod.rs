@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use runner_config::kubeadm::{ClusterDocument, Discovery, Documents, IMAGE_REPOSITORY};
 use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_launch::KUBELET_CONFIG;
 use runner_launch::kubeadm::{
     CommandLine, DO_NOT_RESET, DefaultAddress, Done, Folder, Part, Plan, PlanInput, Program, Secrets, shell,
@@ -206,10 +206,10 @@ pub async fn run(order: NodeOrder<'_>, join: &JoinRequest, host: &dyn Host) -> R
 impl NodeJoin<'_> {
     /// Prints kubeadm's version, and which of its parts are left out because they are done.
     fn tell(&self, done: &Done) {
-        self.host.say(&format!("using kubeadm {} at {}", self.program.version, self.program.path.display()));
+        self.host.say(format!("using kubeadm {} at {}", self.program.version, self.program.path.display()));
         let cluster = self.documents.cluster.as_ref();
         if let Some(notice) = cluster.and_then(|c| c.learner_gate_notice(&self.documents.path, self.program.version.minor)) {
-            self.host.warn(&notice.to_string());
+            self.host.warn(notice.to_string());
         }
         let local = self.program.known.local_mode(cluster.and_then(|c| c.kubelet_local_mode));
         self.host.say(match local {
@@ -231,7 +231,7 @@ impl NodeJoin<'_> {
             if line.part == Part::Finish && self.has_finished_within_run()? {
                 break;
             }
-            self.host.say(&format!("[{}/{all}] {}", i + 1, line.part.title()));
+            self.host.say(format!("[{}/{all}] {}", i + 1, line.part.title()));
             // A part that fails may leave the files of two inputs.
             self.warn_if_unrecorded(self.folder.record_input(line.part, None));
             match line.part {
@@ -277,7 +277,7 @@ impl NodeJoin<'_> {
     fn warn_if_unrecorded(&self, recorded: std::io::Result<()>) {
         if let Err(error) = recorded {
             let path = self.folder.record.display();
-            self.host.warn(&format!(
+            self.host.warn(format!(
                 "{path} cannot be written ({error}): the next run can tell only from kubeadm's files what is done"
             ));
         }
@@ -456,41 +456,43 @@ impl NodeJoin<'_> {
     fn say_what_completes_the_node(&self) {
         let again: Vec<String> = self.typed.iter().filter(|argument| *argument != "--standby").cloned().collect();
         self.host.say("the node stands by: its API server works once its etcd member has a vote");
-        self.host.say(&format!(
+        self.host.say(&message!(
             "{} gives it the vote and completes the node, also if {} has promoted it; a token in \
              --config must be valid then",
-            runner!("kubeadm-join {}", self.secrets.redact(&shell(&again))),
-            runner!("watch")
+            runner!(KubeadmJoin, self.secrets.redact(&shell(&again))),
+            runner!(Watch)
         ));
-        self.host.say(&self.host.complete(&format!(
+        self.host.say(message!(
             "{} removes the member; do so before any `kubeadm reset`, which would leave it in the cluster",
-            runner!("leave")
-        )));
+            runner!(Leave)
+        ));
     }
 
     fn say_how_kubeadm_stands(&self) {
         let again = self.secrets.redact(&shell(&self.typed));
-        let goes_on = format!("run {} to continue from here", runner!("kubeadm-join {again}"));
+        let goes_on = message!("run {} to continue from here", runner!(KubeadmJoin, again));
         let peeked = self.state.peek().ok().flatten();
         let state = peeked.map(|seen| seen.state).filter(JournalState::unfinished);
         // `kubeadm reset` removes the member from the cluster only if the node is registered, but always deletes the
         // member's certificates and data.
         if state.as_ref().is_some_and(|state| state.promoted || state.promote_intended) {
-            self.host.say(&format!(
-                "{goes_on}; do not `kubeadm reset` this node: its etcd member votes or may vote, and the cluster counts on it"
+            self.host.say(&message!(
+                "{}; do not `kubeadm reset` this node: its etcd member votes or may vote, and the cluster counts on it",
+                goes_on
             ));
             return;
         }
         if state.is_some() {
-            self.host.say(&format!(
-                "{goes_on}; to undo the join instead, run {}, and `kubeadm reset` only after that has succeeded",
-                runner!("rollback")
+            self.host.say(&message!(
+                "{}; to undo the join instead, run {}, and `kubeadm reset` only after that has succeeded",
+                goes_on,
+                runner!(Rollback)
             ));
         } else if self.etcd_is_here() {
-            self.host.say(&format!("{goes_on}; {DO_NOT_RESET}"));
+            self.host.say(&message!("{}; {DO_NOT_RESET}", goes_on));
         } else {
             self.host.say("kubeadm's part is still in place: the kubelet runs and waits for etcd on this node");
-            self.host.say(&format!("{goes_on}; `kubeadm reset` undoes kubeadm's part"));
+            self.host.say(&message!("{}; `kubeadm reset` undoes kubeadm's part", goes_on));
         }
     }
 }

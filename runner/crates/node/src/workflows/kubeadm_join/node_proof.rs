@@ -25,7 +25,7 @@ impl NodeJoin<'_> {
         })?;
         if old_node.is_none() {
             let label = old.label();
-            self.host.warn(&format!("not checked: this node's static pods and its readiness, because {label} has no Node"));
+            self.host.warn(format!("not checked: this node's static pods and its readiness, because {label} has no Node"));
         }
         Ok(OwedProof::new(node, old_node.as_ref(), &self.folder, self.purpose.proof.clone()))
     }

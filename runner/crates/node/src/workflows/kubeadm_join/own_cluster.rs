@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use runner_core::message::Message;
 use runner_core::pipeline::Failure;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_kubernetes::ClusterInfo;
 use runner_supply::Digest;
 use x509_parser::parse_x509_certificate;
@@ -78,9 +79,9 @@ fn refuse(reason: &str) -> Failure {
         .hint(advise_new_start())
 }
 
-pub(super) fn advise_new_start() -> String {
-    format!(
+pub(super) fn advise_new_start() -> Message {
+    message!(
         "to start over on this node, do not delete files: run {} if the node has an etcd member, and only then `kubeadm reset`",
-        runner!("leave").mentioned()
+        runner!(Leave).mentioned()
     )
 }

@@ -30,7 +30,7 @@ impl RemainingPhases for Phases {
         self.drive(cancel.clone()).await.map_err(|error| {
             let failure = error.explain(&self.line, "", true);
             // The run names the ways on.
-            Failure::new(failure.outcome, self.secrets.redact(&failure.message))
+            Failure::new(failure.outcome, failure.message.map_text(|text| self.secrets.redact(text)))
         })
     }
 }

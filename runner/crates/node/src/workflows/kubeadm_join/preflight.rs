@@ -34,7 +34,7 @@ impl NodeJoin<'_> {
             checks.extend(FIXED_PORTS.iter().chain([&self.api_port]).map(|port| format!("Port-{port}")));
         }
         let cause = if has_begun { "the files and ports of an earlier join" } else { "the seal in etcd's data directory" };
-        self.host.say(&format!("repeating kubeadm's preflight, with only warnings about {cause}"));
+        self.host.say(format!("repeating kubeadm's preflight, with only warnings about {cause}"));
         let flag = format!("--ignore-preflight-errors={}", checks.join(","));
         Some(CommandLine { words: [line.words.clone(), vec![flag]].concat(), part: line.part })
     }

@@ -1,8 +1,8 @@
 //! What becomes of the node's etcd member.
 
 use runner_core::pipeline::{Failure, JournalState, Replaced, observe_led};
-use runner_core::runner;
 use runner_core::workflow::{RepeatedReplacement, Role, check_continuation, continue_replacement};
+use runner_core::{message, runner};
 
 use crate::host::Host;
 use crate::successor::proof::ProofTerms;
@@ -57,15 +57,15 @@ impl NodePurpose {
                 return Ok(());
             }
             RepeatedReplacement::AlreadyVoter => {
-                let text = format!(
+                let text = message!(
                     "this node's member is a voter already, and replaces no other; {} removes a member",
-                    runner!("remove")
+                    runner!(Remove)
                 );
                 host.say(&text);
                 return Ok(());
             }
             RepeatedReplacement::AlreadyLeft(member) => {
-                host.say(&format!("{} has left already", member.label()));
+                host.say(format!("{} has left already", member.label()));
                 return Ok(());
             }
             RepeatedReplacement::New => {}
@@ -83,6 +83,8 @@ impl NodePurpose {
 
 #[cfg(test)]
 mod tests {
+    use runner_core::message::testing::Plain as _;
+
     use super::*;
     use runner_core::cluster::{Member, MemberId};
     use runner_core::pipeline::{Beginning, RunLimits, RunPlan};
@@ -99,7 +101,7 @@ mod tests {
         let beginning = Beginning { plan, join: Join { role: Role::Voter, replaces }, setup: serde_json::Value::Null };
         let earlier = JournalState { begun: Some(beginning), ..JournalState::default() };
         let failure = purpose.continues(&earlier).err()?;
-        Some(format!("{}; {}", failure.message, failure.hints.join("; ")))
+        Some(format!("{}; {}", failure.message.plain(), failure.hints.plain().join("; ")))
     }
 
     #[test]

@@ -4,7 +4,7 @@
 
 use runner_core::cluster::{ClusterError, View};
 use runner_core::pipeline::{Failure, JournalState, Outcome};
-use runner_core::runner;
+use runner_core::{message, runner};
 
 use crate::host::Host;
 use crate::workflows::join::Prepared;
@@ -39,11 +39,11 @@ pub(super) async fn check(command: &Prepared, run: &JournalState, host: &dyn Hos
     let text =
         format!("this node has an unfinished run in the etcd at {known}, but this command leads to {named}, {reason}");
     let removal =
-        run.member().map(|id| format!("{} on another node of that cluster, and then ", runner!("remove {id}").elsewhere()));
+        run.member().map(|id| message!("{} on another node of that cluster, and then ", runner!(Remove, id).elsewhere()));
     Err(Failure::new(Outcome::Stuck, text)
-        .hint(format!(
+        .hint(message!(
             "if this node still has the certificates of that run's cluster, repeat that run's command, or undo the run with {}",
-            runner!("rollback").without_endpoints()
+            runner!(Rollback).without_endpoints()
         ))
-        .hint(format!("if this node was reset since, run {}{} here", removal.unwrap_or_default(), runner!("rollback --abandon").without_endpoints())))
+        .hint(message!("if this node was reset since, run {}{} here", removal.unwrap_or_default(), runner!(Rollback, "--abandon").without_endpoints())))
 }

@@ -4,9 +4,9 @@
 
 use std::path::Path;
 
+use runner_core::code::Code;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::Code;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_launch::kubeadm::DO_NOT_RESET;
 
 pub(super) const DOWNLOAD_PHASE: &str = "control-plane-prepare/download-certs";
@@ -27,10 +27,10 @@ pub(super) fn check_complete(folder: &Path) -> Result<(), Failure> {
         .hint("nothing was changed; to keep the member, put the missing files and their keys back from the member's own cluster")
         .hint("then repeat the command, and do not reboot this node before the command has succeeded")
         .hint("if the command then says that this member fails in the TLS handshake, restart etcd: move its manifest away and back")
-        .hint(format!(
+        .hint(message!(
             "to give the member up, run {} on another node of that cluster; only after that has succeeded, \
              reset this node and move any remaining etcd data away",
-            runner!("remove MEMBER").elsewhere()
+            runner!(Remove, "MEMBER").elsewhere()
         ))
         .hint(DO_NOT_RESET))
 }

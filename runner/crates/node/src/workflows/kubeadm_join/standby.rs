@@ -27,7 +27,7 @@ impl NodeJoin<'_> {
         }
         let name = name_node(prepared);
         let Some(api) = self.join.cluster.kubernetes.api(&self.defaults)? else {
-            self.host.warn(&format!("not checked whether the Node {name} is tainted, because Kubernetes is not used"));
+            self.host.warn(format!("not checked whether the Node {name} is tainted, because Kubernetes is not used"));
             return Ok(());
         };
         taint_node(&api, &name, &taints).await.map_err(|error| {

@@ -66,6 +66,6 @@ impl Departure<'_> {
     /// Reports that the member needs no removal.
     pub(super) fn report_gone(&self, message: String) {
         let message = if self.is_dry_run { format!("dry run: {message}") } else { message };
-        self.host.report_result(Outcome::Removed, message, !self.is_dry_run);
+        self.host.report_result(Outcome::Removed, message.into(), !self.is_dry_run);
     }
 }

@@ -1,11 +1,12 @@
 //! Takes this node out of its cluster.
 
 use runner_core::cluster::{Cluster, Member, MemberList};
+use runner_core::code::Code;
 use runner_core::diagnosis::{OldMembers, Survey};
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Identity, Membership, Outcome, Record, RunPlan};
-use runner_core::refusal::Code;
-use runner_core::runner;
 use runner_core::workflow::check_membership;
+use runner_core::{message, runner};
 use runner_launch::foreign::{find_founders, retire};
 use runner_launch::{Installation, PodRestart, describe_seal, is_sealed};
 use runner_recovery::{Recovery, StoredMember, read_holdings};
@@ -76,7 +77,7 @@ pub async fn run(request: LeaveRequest<'_>, host: &dyn Host) -> Result<Outcome, 
     let folder = change.cluster.locate_state(host.defaults())?;
     let connection = |stored: Option<&Trust>| change.cluster.trust.merge(stored, host.defaults());
     let Some(leaving) = Leaving::open(&folder, name, ignores_newer, parting, &connection, host).await? else {
-        host.report_result(Outcome::Removed, "this node's member has already left".to_owned(), false);
+        host.report_result(Outcome::Removed, "this node's member has already left".into(), false);
         return Ok(Outcome::Removed);
     };
 
@@ -107,7 +108,10 @@ impl Leaving {
             if let Err(failure) = check_has_left(folder, name) {
                 return Err(evidence.stranger.take().unwrap_or_else(|| evidence.explain(failure)));
             }
-            evidence.stranger.iter().for_each(|other| host.warn(&format!("{}; {}", other.message, other.hints.join("; "))));
+            evidence
+                .stranger
+                .iter()
+                .for_each(|other| host.warn(&message!("{}; {}", other.message, Message::join(&other.hints, "; "))));
             evidence.list_doubts().for_each(|doubt| host.warn(doubt));
             return Ok(None);
         };
@@ -198,9 +202,9 @@ impl Leaving {
             Err(error) if parting == Parting::AfterRecovery => error.to_string(),
             Err(_) => return,
         };
-        host.warn(&format!(
+        host.warn(&message!(
             "the cluster may still count this node among its old members ({reason}): run {} on one of its nodes",
-            runner!("remove {id}").elsewhere()
+            runner!(Remove, id).elsewhere()
         ));
     }
 
@@ -354,7 +358,7 @@ impl Leaving {
             && !departure.is_dry_run
             && let Err(error) = self.held.journal.write(Record::Seen { list: list.clone() })
         {
-            host.warn(&error.to_string());
+            host.warn(error.to_string());
         }
         self.members = list;
         if !is_listed {
@@ -372,7 +376,7 @@ impl Leaving {
         departure.remove(id, &self.member.plan.peer_urls, endpoints).await.map_err(|mut failure| {
             if is_alone && failure.code() == Some(Code::RemovalRefusedByEtcd) {
                 let condition = "only if this cluster was bootstrapped by mistake and nothing uses it";
-                failure.hints.push(format!("{condition}, {MANUAL_STEPS}"));
+                failure.hints.push(message!("{condition}, {MANUAL_STEPS}"));
             }
             failure
         })
@@ -395,13 +399,13 @@ impl Leaving {
             found = read(&discovered).await;
         }
         found.map_err(|mut failure| {
-            failure.message.push_str("; the member may still have a vote, so runner did not stop it");
+            failure.message.push("; the member may still have a vote, so runner did not stop it");
             if failure.outcome == Outcome::Unreachable {
-                failure.hints.push(format!(
+                failure.hints.push(message!(
                     "if the cluster was recovered on another node, run {}",
-                    runner!("leave --after-recovery --endpoints RECOVERED_MEMBERS_URL")
+                    runner!(Leave, "--after-recovery", "--endpoints", "RECOVERED_MEMBERS_URL")
                 ));
-                failure.hints.push(format!("only if the whole cluster is permanently lost, {MANUAL_STEPS}"));
+                failure.hints.push(message!("only if the whole cluster is permanently lost, {MANUAL_STEPS}"));
             }
             failure
         })
@@ -427,7 +431,7 @@ impl Leaving {
     async fn uninstall(&self, parting: Parting<'_>, host: &dyn Host) -> Result<(), Failure> {
         let name = &self.member.plan.name;
         let Some(installation) = &self.installation else {
-            host.warn(&format!("{name} has left, but runner does not start its etcd: {MANUAL_STEPS}"));
+            host.warn(format!("{name} has left, but runner does not start its etcd: {MANUAL_STEPS}"));
             return Ok(());
         };
 
@@ -441,21 +445,21 @@ impl Leaving {
         };
         let retired = uninstalled.map_err(|mut failure| {
             let done = if parting == Parting::OnlyHere { "runs elsewhere" } else { "has left the cluster" };
-            failure.message = format!("{name} {done}, but this node is not cleaned up: {}", failure.message);
+            failure.message = message!("{name} {done}, but this node is not cleaned up: {}", failure.message);
             failure.hint("to finish, run the same command again: it moves the data aside once nothing starts etcd")
         })?;
 
         if let Some(file) = file {
-            host.say(&format!("removed {}", file.display()));
+            host.say(format!("removed {}", file.display()));
         }
         if retired.has_moved_manifest {
-            host.say(&format!("moved its manifest to {}", kept.display()));
+            host.say(format!("moved its manifest to {}", kept.display()));
         }
         let data_dir = installation.get_launcher().data_dir_path();
         for place in retired.places {
-            host.say(&format!("moved its data to {}; it holds the cluster's secrets", place.display()));
+            host.say(format!("moved its data to {}; it holds the cluster's secrets", place.display()));
             if matches!(installation, Installation::StaticPod(_)) && place.starts_with(&data_dir) {
-                host.warn(&format!(
+                host.warn(format!(
                     "`kubeadm reset` empties {}: to keep that data, copy it elsewhere first",
                     data_dir.display()
                 ));
@@ -475,12 +479,9 @@ impl Leaving {
             for founder in find_founders(&data_dir, &kubelet).await {
                 let file = founder.path.display();
                 let verb = if founder.is_read { "would" } else { "might" };
-                host.say(&format!(
-                    "{file} {verb} bootstrap a cluster without the seal; `{}` takes it away",
-                    founder.removal
-                ));
+                host.say(format!("{file} {verb} bootstrap a cluster without the seal; `{}` takes it away", founder.removal));
             }
-            host.say(&describe_seal(&data_dir));
+            host.say(describe_seal(&data_dir));
         }
         Ok(())
     }

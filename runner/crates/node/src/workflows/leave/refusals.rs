@@ -1,20 +1,19 @@
 //! Why a node cannot leave, and what to do instead.
 
-use runner_core::Problem;
 use runner_core::cluster::Member;
+use runner_core::code::Code;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::Code;
-use runner_core::runner;
+use runner_core::{Problem, message, runner};
 
 use crate::member::MANUAL_STEPS;
 use crate::state::StateDir;
 
 pub(super) fn refuse_unfinished(name: &str) -> Failure {
     Failure::bad_input(format!("a join of {name} is unfinished on this node"))
-        .hint(format!("undo it with {}, or finish it with {}", runner!("rollback"), runner!("resume")))
-        .hint(format!(
+        .hint(message!("undo it with {}, or finish it with {}", runner!(Rollback), runner!(Resume)))
+        .hint(message!(
             "if its member is a voter that cannot run, close the run with {}, then leave",
-            runner!("rollback --abandon")
+            runner!(Rollback, "--abandon")
         ))
 }
 
@@ -22,7 +21,10 @@ pub(super) fn refuse_unfinished(name: &str) -> Failure {
 pub(super) fn refuse_unknown(text: String) -> Failure {
     Failure::bad_input(text)
         .hint("if a disk of this node is not mounted, mount it")
-        .hint(format!("otherwise remove the member with {} on another member's node", runner!("remove MEMBER").elsewhere()))
+        .hint(message!(
+            "otherwise remove the member with {} on another member's node",
+            runner!(Remove, "MEMBER").elsewhere()
+        ))
         .hint(format!("once the member is no longer listed, {MANUAL_STEPS}"))
 }
 
@@ -39,11 +41,11 @@ pub(super) fn check_has_left(folder: &StateDir, name: Option<String>) -> Result<
         folder.path.display()
     );
     Err(Failure::bad_input(text)
-        .hint(format!(
+        .hint(message!(
             "if it has, pass the --state-dir that it used; if {} was killed, repeat that first",
-            runner!("init").mentioned()
+            runner!(Init).mentioned()
         ))
-        .hint(format!("if kubeadm or another tool has, remove the member with {}", runner!("remove MEMBER")))
+        .hint(message!("if kubeadm or another tool has, remove the member with {}", runner!(Remove, "MEMBER")))
         .hint(format!("once the member is no longer listed, {MANUAL_STEPS}")))
 }
 
@@ -52,7 +54,7 @@ pub(super) fn refuse_listed(name: &str) -> Failure {
         Code::StillAMember,
         Problem::new(format!("{name} is still a member of its cluster; nothing was changed")),
     )
-    .hint(format!("do not reset this node; {} shows whether its replacement is finished", runner!("status")))
+    .hint(message!("do not reset this node; {} shows whether its replacement is finished", runner!(Status)))
 }
 
 pub(super) fn refuse_successor(other: &Member) -> Failure {
@@ -60,15 +62,16 @@ pub(super) fn refuse_successor(other: &Member) -> Failure {
 }
 
 pub(super) fn refuse_other_member(problem: Problem) -> Failure {
-    Failure::refusal(Code::NotOwnMember, problem).hint(format!(
+    Failure::refusal(Code::NotOwnMember, problem).hint(message!(
         "runner takes away only the member that it has set up; {} shows the cluster's members",
-        runner!("status")
+        runner!(Status)
     ))
 }
 
 #[cfg(test)]
 mod tests {
     use runner_core::cluster::MemberId;
+    use runner_core::message::testing::Plain as _;
 
     use super::*;
 
@@ -76,7 +79,7 @@ mod tests {
     fn the_words_are_pinned() {
         let (id, name) = (MemberId(0xa1), "m1".to_owned());
         let other = Member { id, name, peer_urls: Vec::new(), client_urls: Vec::new(), learner: false };
-        insta::assert_snapshot!(refuse_successor(&other), @r"
+        insta::assert_snapshot!(refuse_successor(&other).plain(), @r"
         member m1 (a1) now has this node's peer URL [not-own-member]
         hint: runner takes away only the member that it has set up; `runner status` shows the cluster's members
         ");

@@ -3,6 +3,7 @@
 use parking_lot::Mutex;
 use runner_core::Problem;
 use runner_core::cluster::MemberList;
+use runner_core::message::Message;
 use runner_core::pipeline::{Failure, Identity};
 use runner_core::run_log::RunLog;
 use runner_core::terms::{Outcome, RunKind, Step};
@@ -34,7 +35,7 @@ impl<'a> Messages<'a> {
         };
         let (exit_status, problem) = match ended {
             Ok(()) => (0, Problem::new(format!("the recovery of {} is over: {outcome}", recovery.plan.name))),
-            Err(failure) => (failure.outcome.exit_status(), self.host.complete_problem(failure)),
+            Err(failure) => (failure.outcome.exit_status(), failure.problem.clone()),
         };
         let mut log = self.log.lock();
         log.finish(outcome, exit_status, problem, recovery.phase != Phase::RolledBack);
@@ -46,13 +47,12 @@ impl<'a> Messages<'a> {
 impl runner_recovery::Host for Messages<'_> {
     fn begin_step(&self, step: Step, text: &str) {
         self.log.lock().start_step(step, text);
-        self.host.say_cleaned(&format!("{step}: {text}"));
+        self.host.say_cleaned(format!("{step}: {text}"));
     }
 
-    fn warn(&self, text: &str) {
-        let text = self.host.complete(text);
-        self.log.lock().warn(&text);
-        self.host.warn(&text);
+    fn warn(&self, text: &Message) {
+        self.log.lock().warn(text);
+        self.host.warn(text);
     }
 
     fn record_member(&self, recovery: &Recovery, identity: Identity, members: MemberList) -> Result<(), Failure> {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use runner_core::diagnosis::USUAL_BUMP;
 use runner_core::pipeline::Failure;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_recovery::{GivenPrograms, Proposal, Recovery, RecoveryJournal, Request};
 
 use self::messages::Messages;
@@ -64,8 +64,8 @@ pub async fn run(folder: &StateDir, args: Order<'_>, host: &dyn Host) -> Result<
         let needs_copy = args.request.is_copy && !recovery.request.is_copy;
         if recovery.request.snapshot != args.request.snapshot || needs_copy || needs_higher_bump {
             let mut failure = recovery.refuse_other_command();
-            failure.message.push_str(", and it began with other data, with a lower --bump-revision, or not as a copy");
-            failure.hints.extend(needs_higher_bump.then(|| "after that, run this command again".to_owned()));
+            failure.message.push(", and it began with other data, with a lower --bump-revision, or not as a copy");
+            failure.hints.extend(needs_higher_bump.then(|| message!("after that, run this command again")));
             return Err(failure);
         }
         let mut setup = MemberSetup::decode(&recovery.setup)?;
@@ -115,7 +115,7 @@ async fn find_member(
     if let Some(member) = folder.find_unfinished_join(name)? {
         return Err(Failure::bad_input(format!("a join of {member} is unfinished on this node"))
             .hint("recover on another survivor, if there is one")
-            .hint(format!("if the quorum is permanently lost, close that run with {}", runner!("rollback --abandon"))));
+            .hint(message!("if the quorum is permanently lost, close that run with {}", runner!(Rollback, "--abandon"))));
     }
     let mut evidence = Evidence::collect(folder, name, connection, host).await;
     if let Some(mut member) = evidence.choose()?.filter(|member| member.installation().is_some()) {
@@ -141,12 +141,12 @@ async fn find_member(
         .explain(Failure::bad_input(text))
         .hint("run this on a surviving member's node, with the --state-dir that runner has used there")
         .hint("if you have moved etcd.yaml out of the manifests directory, put it back: runner stops the pod itself")
-        .hint(format!(
+        .hint(message!(
             "only if the quorum is permanently lost, and this node has a member's data: stop its etcd, run {} with the old CA and \
              another --data-dir, and recover with --snapshot OLD_DATA_DIR/member/snap/db",
-            runner!("init")
+            runner!(Init)
         ))
-        .hint(format!("if no node is left: run {} here with the old CA, and recover with --snapshot", runner!("init"))))
+        .hint(message!("if no node is left: run {} here with the old CA, and recover with --snapshot", runner!(Init))))
 }
 
 /// Returns the folder of the member whose recovery is unfinished, if there is one.
@@ -182,9 +182,9 @@ pub async fn abandon(state: &MemberState, host: &dyn Host) -> Result<(), Failure
     let local = connect(&recovery.plan, &recovery.setup, host)?;
     let messages = Messages::new(state, &recovery, host);
     runner_recovery::abandon(&local, &journal, &mut recovery, &messages).await?;
-    host.say(&format!("closed the recovery: {} has the new data, and was not started", recovery.plan.name));
+    host.say(format!("closed the recovery: {} has the new data, and was not started", recovery.plan.name));
     for place in &recovery.old_data {
-        host.say(&format!("its old data is in {}; it holds the cluster's secrets", place.display()));
+        host.say(format!("its old data is in {}; it holds the cluster's secrets", place.display()));
     }
     Ok(())
 }

@@ -1,8 +1,8 @@
 //! Makes a snapshot that the operator has restored the data of this node's member.
 
+use runner_core::code::Code;
 use runner_core::pipeline::Failure;
-use runner_core::refusal::Code;
-use runner_core::runner;
+use runner_core::{message, runner};
 use runner_launch::recovery::{Staging, assign_identity};
 use runner_recovery::{EarlierCluster, RestoredData, check_restored, describe_restored_policies};
 
@@ -34,7 +34,7 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
     let known = held.journal.state();
     if known.unfinished() {
         return Err(Failure::bad_input("a join is unfinished on this node")
-            .hint(format!("if its cluster is permanently lost, close it with {}", runner!("rollback --abandon"))));
+            .hint(message!("if its cluster is permanently lost, close it with {}", runner!(Rollback, "--abandon"))));
     }
     let installation = member.installation();
     let installation = installation
@@ -54,7 +54,7 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
         |mut refusal| {
             let is_unused = !Staging::of(&installation).may_have_served(members.members.len());
             if refusal.code() == Some(Code::OtherClusterRuns) && members.members.len() > 1 && is_unused {
-                refusal.hints.insert(0, SAME_FLAGS_HINT.to_owned());
+                refusal.hints.insert(0, SAME_FLAGS_HINT.into());
             }
             refusal
         },
@@ -64,11 +64,11 @@ pub(super) async fn adopt(member: &mut NodeMember, order: &StartOrder<'_>, host:
     // This comes before the record, with which the data's ids are no longer new.
     match member.state.find_cluster(identity.cluster_id) {
         // After a boot, a restore that repeats the ids looks like the member's earlier data.
-        ClusterSearch::Found => host.warn(&format!(
+        ClusterSearch::Found => host.warn(&message!(
             "the data in {} has a cluster id that this node has had before; if you have restored again since then, stop etcd, \
              check that directory, and see {}",
             installation.get_launcher().data_dir_name(),
-            runner!("explain restore-repeats-ids").elsewhere()
+            runner!(Explain, Code::RestoreRepeatsIds).elsewhere()
         )),
         search => {
             describe_unchecked_ids(search).iter().for_each(|warning| host.warn(warning));

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use runner_core::cluster::{MemberId, MemberStatus};
+use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::Identity;
 
 use super::*;
@@ -128,8 +129,7 @@ fn a_member_is_ignored_by_the_name_in_its_answer() {
 
 #[test]
 fn the_words_are_pinned() {
-    let refusals =
-        [answer_with_quorum(1, "npp"), answer_as_peer(1, "nnn")].map(|it| judge(&[it], &[]).unwrap_err().to_string());
+    let refusals = [answer_with_quorum(1, "npp"), answer_as_peer(1, "nnn")].map(|it| judge(&[it], &[]).unwrap_err().plain());
     insta::assert_snapshot!(refusals.join("\n\n"), @r"
     m0 was not started: m1 does not know that this member has run, so it may have been restored with the same ids [other-cluster-runs]
     hint: find out whether m1 was restored since this member last served; if so, first move this node's data aside, because a boot would start it; that data may have writes that the restore lacks

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use runner_core::message::testing::Plain as _;
 use tokio::time::{sleep, timeout};
 
 use super::*;
@@ -50,7 +51,7 @@ async fn begin(simulation: &Simulation, name: &str) -> Result<(String, MemberId)
     let id = cluster.add_learner(&leader, &[simulation.peer_url(name)]).await?;
     let list = cluster.member_list(&leader).await?;
     let started = launcher.start(&spec(simulation, &list, name)).await;
-    started.map_err(|e| ClusterError::new(Reason::Other, e.message, name))?;
+    started.map_err(|e| ClusterError::new(Reason::Other, e.message.plain(), name))?;
     Ok((leader, id))
 }
 

@@ -5,6 +5,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose,
 };
+use runner_core::message::testing::Plain as _;
 use tempfile::TempDir;
 
 use super::*;
@@ -71,7 +72,7 @@ fn read_parts(path: &Path) -> (Vec<u8>, Vec<Vec<u8>>) {
 
 fn explain_refusal(certificate: &NodeCertificate) -> String {
     let problem = certificate.prepare_renewal().unwrap_err();
-    format!("{}; {}", problem.message, problem.hints.join("; "))
+    format!("{}; {}", problem.message.plain(), problem.hints.plain().join("; "))
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::Write;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{ClientFiles, SOON, Scratch, Spawned, connect, write_ca};
 use serde_json::Value;
 

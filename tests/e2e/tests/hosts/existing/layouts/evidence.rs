@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{SOON, Scratch, Spawned, etcd_versions, eventually, find_etcdutl, free_port, running};
 
 use super::{Layout, Server, describe_unit, start_servers, start_varied};

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{
     Finished, Kubelet, KubeletOptions, Node, SOON, Scratch, Spawned, Systemd, Tls, eventually, find_etcdutl, is_full_tier,
     newest, write_ca, write_member,

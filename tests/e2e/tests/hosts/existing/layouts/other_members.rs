@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Node, SOON, Scratch, Spawned, Tls, eventually, newest};
 
 use super::{Layout, Server, start_servers};

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Finished, SOON, Scratch, Spawned, etcd_versions, eventually, free_port, running};
 
 use super::{Layout, Server, start_servers};

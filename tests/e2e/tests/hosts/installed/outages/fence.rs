@@ -1,6 +1,6 @@
 //! Two old members come back after a recovery, and then the recovered node goes down.
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{EtcdBinary, SOON, Scratch, Spawned, at_once, eventually, minors_of_tier, newest};
 
 use super::assert_works;

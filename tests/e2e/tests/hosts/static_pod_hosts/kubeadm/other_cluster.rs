@@ -1,6 +1,6 @@
 //! A node that has one cluster's files, and each way to name a cluster.
 
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{MockServer, Reply};
 
 use super::*;

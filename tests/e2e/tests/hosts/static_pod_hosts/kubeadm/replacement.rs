@@ -1,7 +1,7 @@
 //! `kubeadm-join --replace` of a working node.
 
 use jiff::{SignedDuration, Timestamp};
-use runner_core::refusal::Code;
+use runner_core::code::Code;
 use runner_harness::{Finished, Spawned, in_a_network_of_its_own};
 use serde_json::{Value, json};
 

@@ -1,15 +1,15 @@
 //! The last message of a join.
 
-use crate::Problem;
 use crate::cluster::Member;
+use crate::message::Message;
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
 use crate::pipeline::steps::is_refusal;
 use crate::pipeline::workflows::ending::{Ending, describe_loss, name_in_command};
 use crate::pipeline::workflows::voter;
 use crate::pipeline::{Conclusion, Failure};
-use crate::runner;
 use crate::terms::Outcome;
+use crate::{Problem, message, runner};
 
 /// How far a join has come.
 pub(super) enum JoinEnd {
@@ -46,10 +46,10 @@ impl JoinEnd {
 }
 
 fn describe_standby(run: &Run) -> Ending {
-    let message = format!(
+    let message = message!(
         "{} is a learner and keeps up; {} gives it a vote",
         run.plan.name,
-        runner!("promote {}", name_in_command(run).unwrap_or_default())
+        runner!(Promote, name_in_command(run).unwrap_or_default())
     );
     Ending::succeed(run, Outcome::StandingBy, message, run.workflow.leaving_member())
 }
@@ -59,7 +59,7 @@ fn describe_pause(run: &Run) -> Ending {
     let message = format!("paused: {} is a voter and its node works; {old} is still a member", run.plan.name);
     let mut problem =
         Problem::new(message).hint(format!("now move the cluster's endpoint away from {old}, and drain that node"));
-    problem.hints.push(format!("then run {}, which proves this node again and removes {old}", runner!("resume")));
+    problem.hints.push(message!("then run {}, which proves this node again and removes {old}", runner!(Resume)));
     problem.hints.extend(offer_undo(run, &old));
     Ending { conclusion: Conclusion { outcome: Outcome::Joined, problem }, is_changed: true, stays_open: true }
 }
@@ -75,17 +75,17 @@ async fn describe_undone(run: &mut Run, mut failure: Failure, process: Process) 
     }
     match failure.outcome {
         Outcome::RolledBackOnRequest if process == (Process::Later { resumes_undo: true }) => {
-            failure.message = format!("the undo had begun, and is finished: {undone}");
+            failure.message = message!("the undo had begun, and is finished: {undone}");
         }
-        Outcome::RolledBackOnRequest => failure.message = undone,
-        _ => failure.message.push_str(&format!("; {undone}")),
+        Outcome::RolledBackOnRequest => failure.message = undone.into(),
+        _ => failure.message.push(format!("; {undone}")),
     }
     if run.successor().is_some() && run.journal.state().promote_intended {
         let name = &run.plan.name;
-        failure.hints.push(format!("unless this node joins again, run `kubeadm reset` on it, and delete the Node {name}"));
+        failure.hints.push(message!("unless this node joins again, run `kubeadm reset` on it, and delete the Node {name}"));
     }
     if loss.is_some() {
-        failure.hints.push(format!("{} adds this node", runner!("join")));
+        failure.hints.push(message!("{} adds this node", runner!(Join)));
     }
 
     // Undoing the work of an earlier process is a change.
@@ -97,23 +97,25 @@ async fn describe_left(run: &mut Run, mut failure: Failure) -> Ending {
     let loss = describe_loss(run).await;
     let state = run.journal.state();
     if super::is_held_by_todays_policy(run, &failure) {
-        failure.message.push_str("; the run stays as it is");
-        failure.hints.push(format!(
+        failure.message.push("; the run stays as it is");
+        failure.hints.push(message!(
             "{} asks again, and takes --policy and --override-policy; {} undoes the join",
-            runner!("resume"),
-            runner!("rollback")
+            runner!(Resume),
+            runner!(Rollback)
         ));
         return Ending { conclusion: failure.conclude(), is_changed: false, stays_open: true };
     }
 
-    failure.message.extend(loss.iter().map(|loss| format!("; {loss}")));
+    if let Some(loss) = &loss {
+        failure.message.push(format!("; {loss}"));
+    }
     failure.hints.extend(offer_removal(run));
     let owes_removal = state.promoted && run.successor().is_some();
     if failure.outcome == Outcome::Interrupted && !owes_removal {
-        failure.message.push_str("; the run can be resumed");
+        failure.message.push("; the run can be resumed");
         failure.hints.push(match state.promoted {
-            true => format!("continue it with {}", runner!("resume")),
-            false => format!("continue it with {}, or undo it with {}", runner!("resume"), runner!("rollback")),
+            true => message!("continue it with {}", runner!(Resume)),
+            false => message!("continue it with {}, or undo it with {}", runner!(Resume), runner!(Rollback)),
         });
     }
 
@@ -124,28 +126,28 @@ async fn describe_left(run: &mut Run, mut failure: Failure) -> Ending {
 }
 
 /// Says what becomes of a replaced member that is still there although its successor votes.
-fn offer_removal(run: &Run) -> Vec<String> {
+fn offer_removal(run: &Run) -> Vec<Message> {
     let state = run.journal.state();
     let Some(old) = run.leaves_last().filter(|_| state.promoted).map(Member::label) else { return Vec::new() };
     let Some(node) = run.successor() else {
-        return vec![format!("{} also removes {old}, and {} keeps it", runner!("resume"), runner!("rollback"))];
+        return vec![message!("{} also removes {old}, and {} keeps it", runner!(Resume), runner!(Rollback))];
     };
     if state.undo_intended {
         return Vec::new();
     }
     let then = if node.pauses() { "pauses".to_owned() } else { format!("removes {old}") };
     let repetition =
-        format!("after fixing the cause, {}; that proves this node again, and then {then}", node.advise_repetition());
+        message!("after fixing the cause, {}; that proves this node again, and then {then}", node.advise_repetition());
     [vec![repetition], offer_undo(run, &old)].concat()
 }
 
-fn offer_undo(run: &Run, old: &str) -> Vec<String> {
-    let mut hints = vec![format!(
+fn offer_undo(run: &Run, old: &str) -> Vec<Message> {
+    let mut hints = vec![message!(
         "to keep {old} and take this node out, run {}; do not `kubeadm reset` this node before that",
-        runner!("rollback")
+        runner!(Rollback)
     )];
     if run.view.as_ref().is_some_and(|view| view.voters().count() == 2) {
-        hints.push("until then the cluster has two voters, and stops if either node is switched off".to_owned());
+        hints.push("until then the cluster has two voters, and stops if either node is switched off".into());
     }
     hints
 }

@@ -37,7 +37,7 @@ pub(in crate::pipeline) async fn run(
 
     let mut ending = end.describe(run, process).await;
     if operation == Operation::Rollback && ending.conclusion.outcome == Outcome::Joined && run.leaves_last().is_some() {
-        ending.conclusion.message.push_str("; nothing was undone, because that member had already left");
+        ending.conclusion.message.push("; nothing was undone, because that member had already left");
     }
     ending
 }

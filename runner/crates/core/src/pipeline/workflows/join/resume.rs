@@ -4,12 +4,12 @@ use tokio::time::Instant;
 
 use super::undo::describe_request;
 use super::{JoinEnd, Unpromoted};
-use crate::Problem;
 use crate::cluster::MemberId;
 use crate::pipeline::claim::{Claim, claim, overtaken};
 use crate::pipeline::step::{begin, finish, run_steps};
 use crate::pipeline::{Failure, FromData, Guarded, Record, start_from_data, steps};
 use crate::terms::{Outcome, Step};
+use crate::{Problem, message};
 
 impl Unpromoted<'_> {
     /// Continues what an earlier process left: its undo if that had begun, otherwise the join. A member that has become
@@ -32,7 +32,7 @@ impl Unpromoted<'_> {
                 // Stop only what was started a moment ago, and only if it is this run's member.
                 let mut end = overtaken(&why);
                 if let (true, Some(whose)) = (started, self.run.identity()) {
-                    end.message.push_str(match self.launcher.stop(&whose).await {
+                    end.message.push(match self.launcher.stop(&whose).await {
                         Ok(Guarded::Done(())) => " except its etcd, which was started again a moment ago and is now stopped",
                         Ok(Guarded::NotOurs(_)) | Err(_) => {
                             " except its etcd, which was started again a moment ago and may still be running: stop it"
@@ -94,8 +94,8 @@ impl Unpromoted<'_> {
             Err(failure) => {
                 let interrupted = failure.outcome == Outcome::Interrupted;
                 let outcome = if interrupted { Outcome::Interrupted } else { Outcome::Stuck };
-                let message = format!("the member is a voter, but it is not running: {}", failure.message);
-                self.leave(Problem { message, hints: failure.problem.hints }.into_failure(outcome)).await
+                let message = message!("the member is a voter, but it is not running: {}", failure.message);
+                self.leave(Problem { message: message, hints: failure.problem.hints }.into_failure(outcome)).await
             }
         }
     }

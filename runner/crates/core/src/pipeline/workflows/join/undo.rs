@@ -1,17 +1,17 @@
 //! Takes back what a join has done: all of it, or what must not outlive this process.
 
 use super::{JoinEnd, Unpromoted};
-use crate::Problem;
 use crate::cluster::MemberId;
-use crate::cluster::remedy::{Only, Remedy};
+use crate::cluster::remedy::Remedy;
+use crate::message::{Message, Only};
 use crate::pipeline::backoff::observed;
 use crate::pipeline::claim::{Claim, claim, overtaken, shared};
 use crate::pipeline::removal::check_removal;
 use crate::pipeline::step::{Reversible, UndoError, undo_step};
 use crate::pipeline::steps::keep_open;
 use crate::pipeline::{Failure, Record, departure, findings, steps};
-use crate::runner;
 use crate::terms::{Outcome, Step};
+use crate::{Problem, message, runner};
 
 impl Unpromoted<'_> {
     /// Undoes everything, unless the member turns out to be a voter or no longer to belong to this run.
@@ -30,10 +30,10 @@ impl Unpromoted<'_> {
                 Ok(Claim::Open) => {}
                 Ok(Claim::Overtaken(why)) => return self.leave(overtaken(&why)).await,
                 Ok(Claim::Shared(id, shows)) => {
-                    let mut end = overtaken(&shared(id, &shows));
+                    let mut end = overtaken(shared(id, &shows));
                     if failure.outcome != Outcome::RolledBackOnRequest {
                         // The failure's hints are omitted: they are for a node that belongs to this run alone.
-                        end.message = format!("{}; {}", failure.message, end.message);
+                        end.message = message!("{}; {}", failure.message, end.message);
                     }
                     return self.leave(end).await;
                 }
@@ -63,7 +63,7 @@ impl Unpromoted<'_> {
                     let outcome =
                         if self.run.cancel.is_cancelled() || interrupted { Outcome::Interrupted } else { stuck.outcome };
                     let message = join_reasons(&failure.message, &stuck.message);
-                    return JoinEnd::Left(Problem { message, hints: stuck.problem.hints }.into_failure(outcome));
+                    return JoinEnd::Left(Problem { message: message, hints: stuck.problem.hints }.into_failure(outcome));
                 }
             }
         }
@@ -128,12 +128,12 @@ impl Unpromoted<'_> {
         let was_voter = before.and_then(|(list, _)| list.get(id)).is_some_and(|member| member.voter());
         let is_interrupted = failure.outcome == Outcome::Interrupted;
         let problem = if was_voter && !is_interrupted && failure.outcome != Outcome::RolledBackOnRequest {
-            Problem { message: format!("the member is a voter already: {}", failure.message), hints: failure.problem.hints }
+            Problem { message: message!("the member is a voter already: {}", failure.message), hints: failure.problem.hints }
         } else {
             Problem::new("the member is a voter: it was promoted before it could be removed")
         };
         problem
-            .hint(format!("run {} to verify it; runner does not remove a voter", runner!("resume")))
+            .hint(message!("run {} to verify it; runner does not remove a voter", runner!(Resume)))
             .into_failure(if is_interrupted { Outcome::Interrupted } else { Outcome::Stuck })
     }
 
@@ -162,23 +162,25 @@ impl Unpromoted<'_> {
                 "if this node's etcd is not running, start it the way it was started before: the quorum may need its vote",
             );
         } else if state.start_intended {
-            failure = failure.hint(format!(
+            failure = failure.hint(message!(
                 "if this node's etcd is not running, run {} first: the quorum may need its vote",
                 Remedy::Start
             ));
         }
         failure = failure.hint(match state.undo_intended {
-            true => format!("after fixing the cause, run {} again", Remedy::Rollback),
+            true => message!("after fixing the cause, run {} again", Remedy::Rollback),
             false => {
-                format!(
+                message!(
                     "after fixing the cause, run {} to finish the join or {} to undo it",
                     Remedy::Resume,
                     Remedy::Rollback
                 )
             }
         });
-        failure
-            .hint(format!("{}, which closes this run and changes nothing else", Remedy::Abandon { only: Only::ClusterGone }))
+        failure.hint(message!(
+            "{}, which closes this run and changes nothing else",
+            Remedy::Abandon { only: Only::ClusterGone }
+        ))
     }
 
     /// Ends the run and leaves everything as it is, so that it can be resumed. Only releases the lock, because no
@@ -195,6 +197,8 @@ pub(super) fn describe_request() -> Failure {
 }
 
 /// Says why a run and its undo ended. After two signals, both have the same reason.
-fn join_reasons(run: &str, undo: &str) -> String {
-    if run == undo { run.to_owned() } else { format!("{run}; {undo}") }
+fn join_reasons(run: impl Into<Message>, undo: impl Into<Message>) -> Message {
+    let undo = undo.into();
+    let run = run.into();
+    if run == undo { run.to_owned() } else { message!("{}; {}", run, undo) }
 }

@@ -1,4 +1,4 @@
-//! Completes the commands in messages, so that a pasted one reaches the same cluster under the same
+//! Renders messages, so that a pasted command reaches the same cluster under the same
 //! policy, and has the name of a vendor's program.
 //!
 //! A command that is for another machine gets none of this machine's flags.
@@ -9,24 +9,17 @@ use std::sync::{Arc, OnceLock};
 
 use clap::parser::ValueSource;
 use runner_config::clusters::ClusterEntry;
-use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::printed_command::{PrintedCommand, Program};
+use runner_core::Problem;
+use runner_core::event::{EventSink, RenderingSink};
+use runner_core::message::{Inherits, Message, Place, PrintedCommand, Renderer, Verb};
 use runner_core::text::quote_for_shell;
-use runner_core::{Problem, printed_command};
 use runner_node::connection::trust::{TEMPORARY_FOLDER_PREFIX, Trust};
 use runner_node::member::installer::Installer;
 use runner_policy::paths::absolute;
 use runner_policy::request::{is_policy, read_policy_variable};
+use runner_report::Printer;
 use serde_json::Value;
 
-/// The subcommands that get every flag that they accept.
-const COMPLETED_SUBCOMMANDS: [&str; 7] = ["check", "join", "leave", "promote", "remove", "replace", "status"];
-/// The subcommands that only need to find this node's member.
-const NODE_SUBCOMMANDS: [&str; 8] = ["certs", "init", "plan", "recover", "resume", "rollback", "snapshot", "start"];
-/// The subcommands of `policy` that work on a cluster. They get every flag that they accept, too.
-const POLICY_SUBCOMMANDS: [&str; 4] = ["apply", "delete", "get", "require"];
-/// The subcommands that only need to find this node's plugin store.
-const STORE_SUBCOMMANDS: [&str; 2] = ["plugin unbundle", "policy pull"];
 const STORE_FLAGS: [&str; 2] = ["store", "profile"];
 const NODE_FLAGS: [&str; 2] = ["state-dir", "profile"];
 /// Flags that apply to one invocation only.
@@ -59,34 +52,23 @@ type Flag = (String, Option<String>);
 
 /// What printed commands inherit from this invocation.
 #[derive(Clone, Default)]
-pub(crate) struct PrintedCommands {
+pub(crate) struct CommandRenderer {
     program: String,
     flags: Vec<Flag>,
     etcdctl_flags: Vec<Flag>,
     /// Texts that must not be shown, each with what stands for it.
     hidden: Vec<(String, String)>,
-    /// The flags of each completed subcommand.
-    accepted: Arc<BTreeMap<String, BTreeSet<String>>>,
+    /// The flags that each verb takes over.
+    accepted: Arc<BTreeMap<Verb, BTreeSet<String>>>,
     /// What sets up the nodes of the cluster. It becomes known only when the cluster is looked for.
     installer: Arc<OnceLock<Installer>>,
 }
 
-impl PrintedCommands {
+impl CommandRenderer {
     /// Takes the flags from the command line and from the environment, with absolute paths. Leaves out those that are
     /// kubeadm's: some are secrets, and no other command takes any of them.
     pub(crate) fn new(program: &clap::Command, matches: &clap::ArgMatches, is_kubeadms: fn(&str) -> bool) -> Self {
-        let completed = program.get_subcommands().filter(|command| COMPLETED_SUBCOMMANDS.contains(&command.get_name()));
-        let of_policy = POLICY_SUBCOMMANDS
-            .into_iter()
-            .filter_map(|name| Some((format!("policy {name}"), program.find_subcommand("policy")?.find_subcommand(name)?)));
-        let accepted =
-            completed.map(|command| (command.get_name().to_owned(), command)).chain(of_policy).map(|(words, command)| {
-                let names = command.get_arguments().chain(program.get_arguments()).filter_map(clap::Arg::get_long);
-                (words, names.map(str::to_owned).collect())
-            });
-        let accepted = accepted.chain(NODE_SUBCOMMANDS.map(|name| (name.to_owned(), NODE_FLAGS.map(str::to_owned).into())));
-        let accepted =
-            accepted.chain(STORE_SUBCOMMANDS.map(|name| (name.to_owned(), STORE_FLAGS.map(str::to_owned).into())));
+        let accepted = Verb::ALL.iter().map(|verb| (*verb, list_inherited_flags(program, *verb)));
 
         let mut flags = Vec::new();
         if let Some((name, matches)) = matches.subcommand()
@@ -94,8 +76,8 @@ impl PrintedCommands {
         {
             let own = command.get_arguments().filter(|argument| !argument.get_long().is_some_and(is_kubeadms));
             flags.extend(own.flat_map(|argument| read_flags(argument, matches)));
-            if let Some((inner, matches)) =
-                matches.subcommand().filter(|(it, _)| name == "policy" && POLICY_SUBCOMMANDS.contains(it))
+            if let Some((inner, matches)) = matches.subcommand()
+                && works_on_cluster(&format!("{name} {inner}"))
             {
                 let own = command.find_subcommand(inner).into_iter().flat_map(clap::Command::get_arguments);
                 flags.extend(own.filter(|it| !it.is_global_set()).flat_map(|argument| read_flags(argument, matches)));
@@ -116,6 +98,16 @@ impl PrintedCommands {
             accepted: Arc::new(accepted.collect()),
             installer: Arc::default(),
         }
+    }
+
+    /// Returns the renderer of an invocation without flags.
+    pub(crate) fn named(program: &str) -> Self {
+        Self { program: program.to_owned(), ..Self::default() }
+    }
+
+    /// Prints a problem as an error with its hints.
+    pub(crate) fn print_error(&self, problem: &Problem, printer: Printer) {
+        printer.print_error(&self.render(&problem.message), &self.render_all(&problem.hints));
     }
 
     /// Prints the commands for this kind of node from now on. The first call counts.
@@ -216,72 +208,44 @@ impl PrintedCommands {
         self.flags.extend(stored);
     }
 
-    /// Returns the text with every command that runner has put into it completed.
-    pub(crate) fn complete(&self, text: &str) -> String {
-        let text = printed_command::render(text, |command| self.spell(command)).into_owned();
-        self.hidden.iter().fold(text, |text, (hidden, placeholder)| text.replace(hidden, placeholder))
-    }
-
     /// Returns the supervisor's line of shell for a command that does not work on its nodes.
     fn translate(&self, command: &PrintedCommand) -> Option<String> {
         self.get_installer()?.translate(command)
     }
 
-    fn spell(&self, command: &PrintedCommand) -> String {
-        if let Some(line) = self.translate(command) {
-            return format!("`{line}`");
-        }
-        let adapted = self.get_installer().and_then(|installer| installer.adapt(command));
-        let command = adapted.as_ref().unwrap_or(command);
-        command.spell(&self.program, &self.choose_flags(command))
-    }
-
     fn choose_flags(&self, command: &PrintedCommand) -> String {
-        let words: Vec<&str> = command.words.split([' ', '=']).collect();
-        match self.accepted.get(words[0]).or_else(|| self.accepted.get(&words.get(..2)?.join(" "))) {
-            _ if command.is_elsewhere => String::new(),
-            _ if command.program == Program::Etcdctl => render(self.etcdctl_flags.iter()),
-            Some(accepted) => {
-                let is_wanted =
-                    |(name, _): &&Flag| accepted.contains(name) && !words.contains(&format!("--{name}").as_str());
-                // Without the flag, ETCDCTL_ENDPOINTS would still apply.
-                let no_endpoints = flag("endpoints", "");
-                let is_replaced = |(name, _): &Flag| name == "endpoints" && !command.inherits_endpoints;
-                let flags = self.flags.iter().map(|given| if is_replaced(given) { &no_endpoints } else { given });
-                render(flags.filter(is_wanted))
-            }
-            None => String::new(),
+        if command.place != Place::Here {
+            return String::new();
         }
+        if command.verb.inherits() == Inherits::Connection {
+            return render(self.etcdctl_flags.iter());
+        }
+        let Some(accepted) = self.accepted.get(&command.verb) else { return String::new() };
+        let is_wanted = |(name, _): &&Flag| accepted.contains(name) && !command.has_flag(name);
+        // Without the flag, ETCDCTL_ENDPOINTS would still apply.
+        let no_endpoints = flag("endpoints", "");
+        let is_replaced = |(name, _): &Flag| name == "endpoints" && !command.inherits_endpoints;
+        let flags = self.flags.iter().map(|given| if is_replaced(given) { &no_endpoints } else { given });
+        render(flags.filter(is_wanted))
     }
 
-    /// Completes the commands in a message and its hints.
-    pub(crate) fn complete_problem(&self, problem: &Problem) -> Problem {
-        Problem {
-            message: self.complete(&problem.message),
-            hints: problem.hints.iter().map(|hint| self.complete(hint)).collect(),
-        }
-    }
-
-    /// Gives the commands in a problem their flags, and leaves them marked as commands.
+    /// Gives etcdctl's commands in a problem this renderer's connection, which the command's last renderer does not know.
     pub(crate) fn bind(&self, problem: &mut Problem) {
-        let bind = |command: &PrintedCommand| {
-            let mut bound = command.clone().elsewhere();
-            bound.words.push_str(&self.choose_flags(command));
-            bound.to_string()
-        };
-        for text in problem.hints.iter_mut().chain([&mut problem.message]) {
-            *text = printed_command::render(text, bind).into_owned();
+        for command in problem.hints.iter_mut().chain([&mut problem.message]).flat_map(Message::commands_mut) {
+            if command.verb.inherits() == Inherits::Connection && command.place == Place::Here {
+                command.arguments.extend(self.etcdctl_flags.iter().map(spell_flag));
+            }
         }
     }
 
     /// Returns each command that a message and its hints suggest, as its program and its arguments.
-    pub(crate) fn list_suggested(&self, message: &str, hints: &[String]) -> Vec<Vec<String>> {
-        let texts = [message].into_iter().chain(hints.iter().map(String::as_str));
+    pub(crate) fn list_suggested(&self, message: &Message, hints: &[Message]) -> Vec<Vec<String>> {
+        let commands = [message].into_iter().chain(hints).flat_map(Message::commands);
         let mut suggested = Vec::new();
-        for command in texts.flat_map(printed_command::list_commands).filter(|command| command.is_suggested) {
-            let lines = match self.translate(&command) {
+        for command in commands.filter(|command| command.place != Place::Nowhere) {
+            let lines = match self.translate(command) {
                 Some(line) => line.split(" && ").map(str::to_owned).collect(),
-                None => vec![self.spell(&command).trim_matches('`').to_owned()],
+                None => vec![self.spell(command).trim_matches('`').to_owned()],
             };
             for arguments in lines.iter().filter_map(|line| shell_words::split(line).ok()) {
                 if !suggested.contains(&arguments) {
@@ -292,27 +256,45 @@ impl PrintedCommands {
         suggested
     }
 
-    /// Puts the completion in front of a reader of events, or of the notifiers.
-    pub(crate) fn before(&self, inner: Arc<dyn EventSink>) -> Arc<dyn EventSink> {
-        Arc::new(Completing { commands: self.clone(), inner })
+    /// Puts this renderer in front of a reader of events.
+    pub(crate) fn before(&self, reader: Arc<dyn EventSink>) -> Arc<dyn EventSink<Message>> {
+        Arc::new(RenderingSink::new(Arc::new(self.clone()), reader))
+    }
+}
+
+impl Renderer for CommandRenderer {
+    fn spell(&self, command: &PrintedCommand) -> String {
+        if let Some(line) = self.translate(command) {
+            return format!("`{line}`");
+        }
+        let adapted = self.get_installer().and_then(|installer| installer.adapt(command));
+        let command = adapted.as_ref().unwrap_or(command);
+        command.spell(&self.program, &self.choose_flags(command))
     }
 
-    pub(crate) fn complete_event(&self, mut event: Event) -> Event {
-        let texts: Vec<&mut String> = match &mut event.kind {
-            EventKind::Finding { message, remedy, .. } => remedy.iter_mut().chain([message]).collect(),
-            EventKind::Forecast(forecast) => forecast.fix.iter_mut().chain([&mut forecast.why]).collect(),
-            EventKind::StepFinished { summary, .. } | EventKind::Undone { summary, .. } => vec![summary],
-            EventKind::Waiting { reason, .. } => vec![reason],
-            EventKind::StepFailed { error, .. } => vec![error],
-            EventKind::UndoFailed { error, remedy, .. } => vec![error, remedy],
-            EventKind::RunFinished { message, hints, .. } => hints.iter_mut().chain([message]).collect(),
-            _ => Vec::new(),
-        };
-        for text in texts {
-            *text = self.complete(text);
-        }
-        event
+    fn conceal(&self, text: String) -> String {
+        self.hidden.iter().fold(text, |text, (hidden, placeholder)| text.replace(hidden, placeholder))
     }
+}
+
+/// Returns the long names of the flags that a command with this verb takes over from the invocation.
+fn list_inherited_flags(program: &clap::Command, verb: Verb) -> BTreeSet<String> {
+    let names: Vec<&str> = match verb.inherits() {
+        Inherits::Everything => {
+            let command = verb.words().split(' ').try_fold(program, |parent, name| parent.find_subcommand(name));
+            let arguments = command.into_iter().chain([program]).flat_map(clap::Command::get_arguments);
+            arguments.filter_map(clap::Arg::get_long).collect()
+        }
+        Inherits::NodeState => NODE_FLAGS.to_vec(),
+        Inherits::PluginStore => STORE_FLAGS.to_vec(),
+        Inherits::Connection | Inherits::Nothing => Vec::new(),
+    };
+    names.into_iter().map(str::to_owned).collect()
+}
+
+/// Whether the subcommand with these words has the flags that lead to a cluster.
+fn works_on_cluster(words: &str) -> bool {
+    Verb::ALL.iter().any(|verb| verb.words() == words && verb.inherits() == Inherits::Everything)
 }
 
 fn flag(name: &str, value: &str) -> Flag {
@@ -356,26 +338,15 @@ fn read_flags(argument: &clap::Arg, matches: &clap::ArgMatches) -> Vec<Flag> {
 fn render<'a>(flags: impl Iterator<Item = &'a Flag>) -> String {
     let mut flags: Vec<&Flag> = flags.collect();
     flags.sort_by_key(|(name, _)| !["plugins", "policy", "profile"].contains(&name.as_str()));
-    let words = flags.into_iter().map(|(name, value)| match value {
-        Some(value) => format!(" --{name}={}", quote_for_shell(value)),
-        None => format!(" --{name}"),
-    });
-    words.collect()
+    flags.into_iter().map(|flag| format!(" {}", spell_flag(flag))).collect()
 }
 
-/// Passes events on with their commands completed.
-struct Completing {
-    commands: PrintedCommands,
-    inner: Arc<dyn EventSink>,
-}
-
-impl EventSink for Completing {
-    fn emit(&self, event: Event) {
-        self.inner.emit(self.commands.complete_event(event));
+fn spell_flag((name, value): &Flag) -> String {
+    match value {
+        Some(value) => format!("--{name}={}", quote_for_shell(value)),
+        None => format!("--{name}"),
     }
 }
 
-#[cfg(test)]
-mod pinned;
 #[cfg(test)]
 mod tests;
