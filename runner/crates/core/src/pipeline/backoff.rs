@@ -77,7 +77,7 @@ impl Backoff {
         if fresh && self.limit - (self.deadline - now) > UNSAID {
             self.said = Some((reason.to_owned(), now));
             let left = Some(self.deadline - now);
-            run.emit(EventKind::Waiting { step: self.step, reason: reason, left });
+            run.emit(EventKind::Waiting { step: self.step, reason, left });
         }
         let pause = self.delay.min(self.deadline - now);
         // The pause grows with the time waited so far, so that the end of a wait is noticed at most an eighth too late.

@@ -106,7 +106,7 @@ pub(super) async fn take(run: &mut Run) -> Result<String, Failure> {
     let made = run.unless_interrupted(backups.make(view.cluster_id, &source, &tell)).await?;
     let made = made.map_err(|problem| {
         let message = message!("the policy asks for a backup before the members change: {}", problem.message);
-        refuse(run, crate::Problem { message: message, ..problem })
+        refuse(run, crate::Problem { message, ..problem })
     })?;
     run.backed_up = Some(Instant::now());
     let (size, file) = (human::bytes(made.bytes), made.file.display());

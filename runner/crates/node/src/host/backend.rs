@@ -3,8 +3,11 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use runner_core::pipeline::{Failure, JoinLock, Launcher};
 use runner_etcd::EtcdLock;
+use runner_launch::StaticPodConfig;
+use runner_launch::foreign::{self, Described, Starter};
 
 use crate::connection::client::{Client, ClientSettings};
 use crate::member::launcher::ChosenLauncher;
@@ -12,7 +15,8 @@ use crate::member::launcher::ChosenLauncher;
 /// Prints a line from any task.
 pub type Announcer = Box<dyn Fn(String) + Send + Sync>;
 
-/// Creates everything through which a run acts.
+/// Creates everything through which a run acts, and finds what other tools have started.
+#[async_trait(?Send)]
 pub trait Backend {
     /// Creates a client of the cluster. Does not connect yet.
     fn create_client(&self, settings: ClientSettings<'_>) -> Result<Client, Failure>;
@@ -27,6 +31,12 @@ pub trait Backend {
         version_file: Option<PathBuf>,
         announce: Announcer,
     ) -> Arc<dyn Launcher>;
+
+    /// Returns the units and manifests that start an etcd on this node. `units` count whatever their names.
+    async fn find_starters(&self, kubelet: &StaticPodConfig, units: &[String]) -> Vec<Starter>;
+
+    /// Returns the etcd processes of this node, each with its id.
+    fn find_processes(&self) -> Vec<(u32, Described)>;
 }
 
 /// Who takes the lock.
@@ -43,6 +53,7 @@ pub struct LockHolder {
 /// etcd, and the launchers of this machine.
 pub struct RealBackend;
 
+#[async_trait(?Send)]
 impl Backend for RealBackend {
     fn create_client(&self, settings: ClientSettings<'_>) -> Result<Client, Failure> {
         Client::new(settings)
@@ -63,5 +74,13 @@ impl Backend for RealBackend {
         announce: Announcer,
     ) -> Arc<dyn Launcher> {
         chosen.build(version_file, announce)
+    }
+
+    async fn find_starters(&self, kubelet: &StaticPodConfig, units: &[String]) -> Vec<Starter> {
+        foreign::find_starters(kubelet, units).await
+    }
+
+    fn find_processes(&self) -> Vec<(u32, Described)> {
+        foreign::find_processes()
     }
 }

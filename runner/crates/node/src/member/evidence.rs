@@ -4,9 +4,8 @@ use runner_core::message;
 use runner_core::message::Message;
 use runner_core::pipeline::Failure;
 use runner_core::text::quote_for_shell;
-use runner_launch::foreign::{Described, Launch, Starter, find_processes, find_starters, read_config_file};
+use runner_launch::foreign::{Described, Launch, Starter, read_config_file};
 use runner_launch::{ProcessConfig, StaticPodConfig, is_sealed, resolved};
-use runner_policy::defaults::Defaults;
 
 use super::choice::{self, Candidate, Choice, GoneMember};
 use super::moved_data::follow_unit;
@@ -64,7 +63,7 @@ impl Evidence {
         }
 
         let has_broken_journal = !evidence.unreadable.is_empty();
-        let found = evidence.find_unrecorded(folder, &mut recorded, connection, host.defaults()).await;
+        let found = evidence.find_unrecorded(folder, &mut recorded, connection, host).await;
         let former: Vec<_> = folder.list_gone_members().into_iter().filter(|(name, _)| is_meant(name)).collect();
         let describe_former = |(name, run)| {
             let config = MemberSetup::of_state(&run).ok();
@@ -91,11 +90,11 @@ impl Evidence {
         folder: &StateDir,
         recorded: &mut [NodeMember],
         connection: Connection<'_>,
-        defaults: &Defaults,
+        host: &dyn Host,
     ) -> Vec<NodeMember> {
+        let defaults = host.defaults();
         let mut candidates = Vec::new();
-        for Sighting { described, launcher, started_by, is_running, is_off } in
-            self.collect_sightings(recorded, defaults).await
+        for Sighting { described, launcher, started_by, is_running, is_off } in self.collect_sightings(recorded, host).await
         {
             // A starter that only fails at the seal starts no member.
             if is_sealed(&described.member.data_dir) {
@@ -119,7 +118,8 @@ impl Evidence {
         members
     }
 
-    async fn collect_sightings(&mut self, recorded: &mut [NodeMember], defaults: &Defaults) -> Vec<Sighting> {
+    async fn collect_sightings(&mut self, recorded: &mut [NodeMember], host: &dyn Host) -> Vec<Sighting> {
+        let (defaults, backend) = (host.defaults(), host.get_backend());
         let mut sightings = Vec::new();
         let without_launcher = |described: Described, started_by, is_running| {
             let launcher = ChosenLauncher::Process(ProcessConfig { member: described.member.clone(), ..Default::default() });
@@ -141,7 +141,7 @@ impl Evidence {
                 _ => {}
             }
         }
-        for Starter { label, member, is_running, is_off, .. } in find_starters(&kubelet, &units).await {
+        for Starter { label, member, is_running, is_off, .. } in backend.find_starters(&kubelet, &units).await {
             let (launcher, described) = match member {
                 Ok((Launch::Pod(config), described)) => (ChosenLauncher::StaticPod(config), described),
                 Ok((Launch::Unit(config), described)) => (ChosenLauncher::ForeignUnit(config), described),
@@ -167,7 +167,7 @@ impl Evidence {
 
         // An etcd at another port may be a developer's.
         let (port, usual_data) = (format!(":{}", defaults.client_port), resolved(&defaults.data_dir));
-        for (pid, described) in find_processes() {
+        for (pid, described) in backend.find_processes() {
             if described.member.data_dir == usual_data
                 || described.spec.client_urls.iter().any(|url| url.trim_end_matches('/').ends_with(&port))
             {

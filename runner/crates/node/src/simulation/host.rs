@@ -15,6 +15,8 @@ use runner_core::message::{Message, Renderer};
 use runner_core::pipeline::{Failure, Finding, Interrupt, JoinLock, Launcher, Outcome};
 use runner_core::run_log::RunLog;
 use runner_host::{CallRecord, Recorder};
+use runner_launch::StaticPodConfig;
+use runner_launch::foreign::{Described, Starter};
 use runner_policy::defaults::Defaults;
 use runner_simulated::Simulation;
 use runner_simulated::world::NODE;
@@ -65,6 +67,7 @@ impl TestHost {
     }
 }
 
+#[async_trait(?Send)]
 impl Backend for TestHost {
     fn create_client(&self, settings: ClientSettings<'_>) -> Result<Client, Failure> {
         Ok(Client { cluster: self.simulation.cluster(), ..Client::new(settings)? })
@@ -81,6 +84,14 @@ impl Backend for TestHost {
         _announce: Announcer,
     ) -> Arc<dyn Launcher> {
         self.simulation.launcher(NODE)
+    }
+
+    async fn find_starters(&self, _kubelet: &StaticPodConfig, _units: &[String]) -> Vec<Starter> {
+        Vec::new()
+    }
+
+    fn find_processes(&self) -> Vec<(u32, Described)> {
+        Vec::new()
     }
 }
 

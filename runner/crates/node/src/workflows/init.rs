@@ -298,7 +298,7 @@ async fn refuse_other_tools_member(
     let folder = StateDir { path: state.folder().parent().unwrap_or(state.folder()).to_owned() };
     let unused = |_: Option<&Trust>| Trust { insecure: true, ca: None, cert: None, key: None, user: None };
     let mut evidence = Evidence::default();
-    let mut found = evidence.find_unrecorded(&folder, &mut [], &unused, host.defaults()).await;
+    let mut found = evidence.find_unrecorded(&folder, &mut [], &unused, host).await;
     evidence.warnings.iter().for_each(|warning| host.warn(warning));
     found.retain(|member| {
         let has_address = member

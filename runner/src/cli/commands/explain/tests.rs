@@ -66,7 +66,7 @@ fn read_sources(path: &str) -> Vec<String> {
 fn read_plugins() -> Vec<String> {
     let components = fs::read_dir(find_root().join("plugins/builtin")).unwrap().map(|entry| entry.unwrap().path());
     let plugins = components.map(|path| format!("plugins/{}/src", path.file_stem().unwrap().display()));
-    plugins.flat_map(|path| read_sources(&path)).collect()
+    plugins.chain(["plugins/facts/src".to_owned()]).flat_map(|path| read_sources(&path)).collect()
 }
 
 fn find_codes(source: &str) -> Vec<&str> {

@@ -81,7 +81,7 @@ fn every_verb_keeps_its_flags() {
     acme init --state-dir=/s
     acme join --policy=/p.yaml --endpoints=a --name=n --state-dir=/s
     acme kubeadm-join
-    acme leave --policy=/p.yaml --endpoints=a --state-dir=/s
+    acme leave --policy=/p.yaml --endpoints=a --name=n --state-dir=/s
     acme plugin add
     acme plugin bundle
     acme plugin inspect

@@ -29,11 +29,7 @@ impl Ending {
     pub(super) fn succeed(run: &Run, outcome: Outcome, message: impl Into<Message>, departed: Option<&Member>) -> Self {
         let message = message.into();
         let hints = departed.and_then(|old| advise_on_old_node(run, old)).into_iter().collect();
-        Self {
-            conclusion: Conclusion { outcome, problem: Problem { message: message, hints } },
-            is_changed: true,
-            stays_open: false,
-        }
+        Self { conclusion: Conclusion { outcome, problem: Problem { message, hints } }, is_changed: true, stays_open: false }
     }
 }
 

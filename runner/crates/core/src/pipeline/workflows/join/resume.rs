@@ -95,7 +95,7 @@ impl Unpromoted<'_> {
                 let interrupted = failure.outcome == Outcome::Interrupted;
                 let outcome = if interrupted { Outcome::Interrupted } else { Outcome::Stuck };
                 let message = message!("the member is a voter, but it is not running: {}", failure.message);
-                self.leave(Problem { message: message, hints: failure.problem.hints }.into_failure(outcome)).await
+                self.leave(Problem { message, hints: failure.problem.hints }.into_failure(outcome)).await
             }
         }
     }

@@ -62,8 +62,8 @@ impl Unpromoted<'_> {
                     let stuck = self.explain_unknown_vote(unread);
                     let outcome =
                         if self.run.cancel.is_cancelled() || interrupted { Outcome::Interrupted } else { stuck.outcome };
-                    let message = join_reasons(&failure.message, &stuck.message);
-                    return JoinEnd::Left(Problem { message: message, hints: stuck.problem.hints }.into_failure(outcome));
+                    let message = join_reasons(&failure.message, stuck.problem.message);
+                    return JoinEnd::Left(Problem { message, hints: stuck.problem.hints }.into_failure(outcome));
                 }
             }
         }
@@ -72,7 +72,7 @@ impl Unpromoted<'_> {
         }
         let failed = |UndoError { error, remedy }, interrupted| {
             let outcome = if interrupted { Outcome::Interrupted } else { Outcome::Stuck };
-            Failure::new(outcome, join_reasons(&failure.message, &error)).hint(remedy)
+            Failure::new(outcome, join_reasons(&failure.message, error)).hint(remedy)
         };
         let mut stuck = None;
         let mut listed = false;
@@ -197,8 +197,6 @@ pub(super) fn describe_request() -> Failure {
 }
 
 /// Says why a run and its undo ended. After two signals, both have the same reason.
-fn join_reasons(run: impl Into<Message>, undo: impl Into<Message>) -> Message {
-    let undo = undo.into();
-    let run = run.into();
-    if run == undo { run.to_owned() } else { message!("{}; {}", run, undo) }
+fn join_reasons(run: &Message, undo: Message) -> Message {
+    if *run == undo { undo } else { message!("{}; {}", run, undo) }
 }
