@@ -163,3 +163,13 @@ const char *runner_member_metric_by_id(const char *id, const char *name, runner_
   if (from.quantile.is_some) measurement->quantile = from.quantile.val;
   return NULL;
 }
+
+const char *runner_fact(const char *name, const char **json) {
+  *json = NULL;
+  plugin_string_t name_text, text, error;
+  plugin_string_set(&name_text, name);
+  if (!runner_plugin_change_fact(&name_text, &text, &error)) return convert_text(&error);
+
+  *json = convert_text(&text);
+  return NULL;
+}

@@ -145,6 +145,10 @@ const char *runner_member_metric(runner_member_t member, const char *name, runne
 const char *runner_member_metric_by_id(const char *id, const char *name, runner_measurement_t *measurement)
     __attribute__((warn_unused_result));
 
+/* Reads the fact that rules know as `change.NAME`, as JSON. An absent fact is `null`.
+ * Returns NULL, or else that this runner has no such fact, or that the call is about no change. Needs contract 0.1.5. */
+const char *runner_fact(const char *name, const char **json) __attribute__((warn_unused_result));
+
 #ifdef RUNNER_PROMOTION
 typedef struct {
   enum { RUNNER_APPROVE, RUNNER_WAIT, RUNNER_REJECT, RUNNER_CANNOT_TELL } kind;

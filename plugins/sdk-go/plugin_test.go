@@ -177,6 +177,25 @@ func TestTheHistoryIsMadeUp(t *testing.T) {
 	}
 }
 
+func TestFactsAreMadeUp(t *testing.T) {
+	t.Run("one fact is set, and another is absent", func(t *testing.T) {
+		plugintest.SetFact(t, "leavingIsLost", "true")
+		plugintest.SetFact(t, "overrideReason", "null")
+		if lost, err := plugin.Fact[bool]("leavingIsLost"); err != nil || !lost {
+			t.Fatal(lost, err)
+		}
+		if reason, err := plugin.Fact[*string]("overrideReason"); err != nil || reason != nil {
+			t.Fatal(reason, err)
+		}
+		if text, err := plugin.Fact[string]("leavingIsLost"); err == nil {
+			t.Fatal("a truth value passes for a text:", text)
+		}
+	})
+	if lost, err := plugin.Fact[bool]("leavingIsLost"); err == nil {
+		t.Fatal("the fact outlasts its test:", lost)
+	}
+}
+
 func TestMetricsAreMadeUp(t *testing.T) {
 	member := plugintest.Member{ID: "a1"}.Build()
 	t.Run("one member is measured, and another is unreachable", func(t *testing.T) {

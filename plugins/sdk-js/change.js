@@ -1,5 +1,6 @@
-// The module `runner-plugin/change`: the author, the policies, the history and the metrics. contract.d.ts describes it.
-import * as host from 'runner:plugin/change@0.1.4';
+// The module `runner-plugin/change`: the author, the policies, the history, the metrics and the facts by name.
+// contract.d.ts describes it.
+import * as host from 'runner:plugin/change@0.1.5';
 import { convertLabels } from './labels.js';
 import { convertMeasurement } from './measurement.js';
 
@@ -39,3 +40,9 @@ export const history = () => host.history().map(convertHistoryEntry);
  * @param {string} name
  */
 export const memberMetric = (id, name) => convertMeasurement(host.memberMetric(id, name));
+
+/**
+ * @param {string} name
+ * @returns {unknown}
+ */
+export const fact = (name) => JSON.parse(host.fact(name));

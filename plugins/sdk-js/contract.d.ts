@@ -1,13 +1,13 @@
 // The contract's interfaces that a plugin may import itself. What is not in every plugin's world must be named under
 // `capabilities` in runner-plugin.toml, and be granted by the operator. A refusal is thrown; `text(error)` says what it was.
 
-declare module 'runner:plugin/clock@0.1.4' {
+declare module 'runner:plugin/clock@0.1.5' {
   /** Milliseconds since 1970 (UTC). */
   export function nowMs(): number;
 }
 
 /** A role's `change` and the module `runner-plugin/change` have the same facts. */
-declare module 'runner:plugin/change@0.1.4' {
+declare module 'runner:plugin/change@0.1.5' {
   export interface Label { key: string; value: string }
   export interface Participant { id: string | null; name: string; labels: Label[] }
   export function operation(): string;
@@ -29,6 +29,8 @@ declare module 'runner:plugin/change@0.1.4' {
   /** Null compares as zero. `runner-plugin/change` has undefined in its place. */
   export interface Measurement { value: number; rate: number | null; quantile: number | null }
   export function memberMetric(id: string, name: string): Measurement;
+  /** The answer is JSON. */
+  export function fact(name: string): string;
 }
 
 /** These functions need no grant, but a runner with contract 0.1.3. */
@@ -83,14 +85,19 @@ declare module 'runner-plugin/change' {
    * as zero. Needs contract 0.1.4.
    */
   export function memberMetric(id: string, name: string): Measurement;
+  /**
+   * The fact that rules know as `change.NAME`, or null if it is absent. Throws if this runner has no such fact, or if the call
+   * is about no change. Needs contract 0.1.5.
+   */
+  export function fact(name: string): unknown;
 }
 
-declare module 'runner:plugin/random@0.1.4' {
+declare module 'runner:plugin/random@0.1.5' {
   /** At most 4096 random bytes, recorded with the run: not for keys. */
   export function bytes(len: number): Uint8Array;
 }
 
-declare module 'runner:plugin/http@0.1.4' {
+declare module 'runner:plugin/http@0.1.5' {
   export interface Header { name: string; value: string }
   export interface Request { method: string; url: string; headers: Header[]; body: Uint8Array; timeoutMs: number | null }
   export interface Response { status: number; headers: Header[]; body: Uint8Array }
@@ -155,6 +162,8 @@ declare module 'runner-plugin/testing' {
   export function fakeHistory(history: FakeHistoryEntry[] | Error): void;
   /** Sets a metric of the member with this id, or the error that reading it throws. Without this call, reading it throws. */
   export function fakeMetric(id: string, name: string, measurement: Measurement | Error): void;
+  /** Sets what `fact(name)` returns. Without this call, reading the fact throws. */
+  export function fakeFact(name: string, value: unknown): void;
   /** Returns a list that gets the lines of `log`, such as `info: hello`. */
   export function fakeLog(): string[];
   /** By default, three healthy voters named `cp-1` to `cp-3`. */
@@ -165,12 +174,12 @@ declare module 'runner-plugin/testing' {
   export function fakeSamples(lags: number[], everyMs?: number): Samples;
 }
 
-declare module 'runner:plugin/secrets@0.1.4' {
+declare module 'runner:plugin/secrets@0.1.5' {
   export interface Secret { reveal(): string }
   export function get(name: string): Secret;
 }
 
-declare module 'runner:plugin/etcd@0.1.4' {
+declare module 'runner:plugin/etcd@0.1.5' {
   export interface Entry { key: string; value: Uint8Array; modRevision: number }
   export interface MemberStatus {
     version: string; dbSize: number; dbSizeInUse: number; raftIndex: number; raftAppliedIndex: number; raftTerm: number;
@@ -181,13 +190,13 @@ declare module 'runner:plugin/etcd@0.1.4' {
   export function status(member: string): MemberStatus;
 }
 
-declare module 'runner:plugin/kubernetes@0.1.4' {
+declare module 'runner:plugin/kubernetes@0.1.5' {
   /** The object as JSON; null where there is none. */
   export function get(apiVersion: string, kind: string, namespace: string | null, name: string): string | null;
   export function listObjects(apiVersion: string, kind: string, namespace: string | null, selector: string | null): string[];
 }
 
-declare module 'runner:plugin/probes@0.1.4' {
+declare module 'runner:plugin/probes@0.1.5' {
   export interface Latency { count: number; minUs: number; medianUs: number; p90Us: number; p99Us: number; maxUs: number }
   export interface Space { total: number; available: number }
   export interface ClockOffset { earliestMs: number; latestMs: number }
@@ -203,26 +212,34 @@ declare module 'runner:plugin/probes@0.1.4' {
 }
 
 // Sources that were written for an earlier contract get the same interfaces.
-declare module 'runner:plugin/clock@0.1.1' { export * from 'runner:plugin/clock@0.1.4'; }
-declare module 'runner:plugin/random@0.1.1' { export * from 'runner:plugin/random@0.1.4'; }
-declare module 'runner:plugin/http@0.1.1' { export * from 'runner:plugin/http@0.1.4'; }
-declare module 'runner:plugin/secrets@0.1.1' { export * from 'runner:plugin/secrets@0.1.4'; }
-declare module 'runner:plugin/etcd@0.1.1' { export * from 'runner:plugin/etcd@0.1.4'; }
-declare module 'runner:plugin/kubernetes@0.1.1' { export * from 'runner:plugin/kubernetes@0.1.4'; }
-declare module 'runner:plugin/probes@0.1.1' { export * from 'runner:plugin/probes@0.1.4'; }
-declare module 'runner:plugin/change@0.1.2' { export * from 'runner:plugin/change@0.1.4'; }
-declare module 'runner:plugin/clock@0.1.2' { export * from 'runner:plugin/clock@0.1.4'; }
-declare module 'runner:plugin/random@0.1.2' { export * from 'runner:plugin/random@0.1.4'; }
-declare module 'runner:plugin/http@0.1.2' { export * from 'runner:plugin/http@0.1.4'; }
-declare module 'runner:plugin/secrets@0.1.2' { export * from 'runner:plugin/secrets@0.1.4'; }
-declare module 'runner:plugin/etcd@0.1.2' { export * from 'runner:plugin/etcd@0.1.4'; }
-declare module 'runner:plugin/kubernetes@0.1.2' { export * from 'runner:plugin/kubernetes@0.1.4'; }
-declare module 'runner:plugin/probes@0.1.2' { export * from 'runner:plugin/probes@0.1.4'; }
-declare module 'runner:plugin/change@0.1.3' { export * from 'runner:plugin/change@0.1.4'; }
-declare module 'runner:plugin/clock@0.1.3' { export * from 'runner:plugin/clock@0.1.4'; }
-declare module 'runner:plugin/random@0.1.3' { export * from 'runner:plugin/random@0.1.4'; }
-declare module 'runner:plugin/http@0.1.3' { export * from 'runner:plugin/http@0.1.4'; }
-declare module 'runner:plugin/secrets@0.1.3' { export * from 'runner:plugin/secrets@0.1.4'; }
-declare module 'runner:plugin/etcd@0.1.3' { export * from 'runner:plugin/etcd@0.1.4'; }
-declare module 'runner:plugin/kubernetes@0.1.3' { export * from 'runner:plugin/kubernetes@0.1.4'; }
-declare module 'runner:plugin/probes@0.1.3' { export * from 'runner:plugin/probes@0.1.4'; }
+declare module 'runner:plugin/clock@0.1.1' { export * from 'runner:plugin/clock@0.1.5'; }
+declare module 'runner:plugin/random@0.1.1' { export * from 'runner:plugin/random@0.1.5'; }
+declare module 'runner:plugin/http@0.1.1' { export * from 'runner:plugin/http@0.1.5'; }
+declare module 'runner:plugin/secrets@0.1.1' { export * from 'runner:plugin/secrets@0.1.5'; }
+declare module 'runner:plugin/etcd@0.1.1' { export * from 'runner:plugin/etcd@0.1.5'; }
+declare module 'runner:plugin/kubernetes@0.1.1' { export * from 'runner:plugin/kubernetes@0.1.5'; }
+declare module 'runner:plugin/probes@0.1.1' { export * from 'runner:plugin/probes@0.1.5'; }
+declare module 'runner:plugin/change@0.1.2' { export * from 'runner:plugin/change@0.1.5'; }
+declare module 'runner:plugin/clock@0.1.2' { export * from 'runner:plugin/clock@0.1.5'; }
+declare module 'runner:plugin/random@0.1.2' { export * from 'runner:plugin/random@0.1.5'; }
+declare module 'runner:plugin/http@0.1.2' { export * from 'runner:plugin/http@0.1.5'; }
+declare module 'runner:plugin/secrets@0.1.2' { export * from 'runner:plugin/secrets@0.1.5'; }
+declare module 'runner:plugin/etcd@0.1.2' { export * from 'runner:plugin/etcd@0.1.5'; }
+declare module 'runner:plugin/kubernetes@0.1.2' { export * from 'runner:plugin/kubernetes@0.1.5'; }
+declare module 'runner:plugin/probes@0.1.2' { export * from 'runner:plugin/probes@0.1.5'; }
+declare module 'runner:plugin/change@0.1.3' { export * from 'runner:plugin/change@0.1.5'; }
+declare module 'runner:plugin/clock@0.1.3' { export * from 'runner:plugin/clock@0.1.5'; }
+declare module 'runner:plugin/random@0.1.3' { export * from 'runner:plugin/random@0.1.5'; }
+declare module 'runner:plugin/http@0.1.3' { export * from 'runner:plugin/http@0.1.5'; }
+declare module 'runner:plugin/secrets@0.1.3' { export * from 'runner:plugin/secrets@0.1.5'; }
+declare module 'runner:plugin/etcd@0.1.3' { export * from 'runner:plugin/etcd@0.1.5'; }
+declare module 'runner:plugin/kubernetes@0.1.3' { export * from 'runner:plugin/kubernetes@0.1.5'; }
+declare module 'runner:plugin/probes@0.1.3' { export * from 'runner:plugin/probes@0.1.5'; }
+declare module 'runner:plugin/change@0.1.4' { export * from 'runner:plugin/change@0.1.5'; }
+declare module 'runner:plugin/clock@0.1.4' { export * from 'runner:plugin/clock@0.1.5'; }
+declare module 'runner:plugin/random@0.1.4' { export * from 'runner:plugin/random@0.1.5'; }
+declare module 'runner:plugin/http@0.1.4' { export * from 'runner:plugin/http@0.1.5'; }
+declare module 'runner:plugin/secrets@0.1.4' { export * from 'runner:plugin/secrets@0.1.5'; }
+declare module 'runner:plugin/etcd@0.1.4' { export * from 'runner:plugin/etcd@0.1.5'; }
+declare module 'runner:plugin/kubernetes@0.1.4' { export * from 'runner:plugin/kubernetes@0.1.5'; }
+declare module 'runner:plugin/probes@0.1.4' { export * from 'runner:plugin/probes@0.1.5'; }

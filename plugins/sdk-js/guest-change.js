@@ -1,5 +1,5 @@
 // The change of the members that a call is about, as plain objects.
-import * as host from 'runner:plugin/change@0.1.4';
+import * as host from 'runner:plugin/change@0.1.5';
 import { convertLabels } from './labels.js';
 
 /** @param {host.Participant} participant */

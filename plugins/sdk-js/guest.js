@@ -1,7 +1,7 @@
 // What runs around an author's functions: settings are read, whatever is thrown becomes the contract's text (a trap would lose
 // it), and the window of samples becomes something that one can loop over.
-import { Member } from 'runner:plugin/facts@0.1.4';
-import { get } from 'runner:plugin/settings@0.1.4';
+import { Member } from 'runner:plugin/facts@0.1.5';
+import { get } from 'runner:plugin/settings@0.1.5';
 import { convert, repairText } from './arguments.js';
 import { beginCall } from './globals/index.js';
 import { settle } from './globals/promise.js';

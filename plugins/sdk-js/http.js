@@ -1,5 +1,5 @@
 // HTTP requests with text and JSON. Only a plugin that imports this module needs the capability `http`.
-import { send } from 'runner:plugin/http@0.1.4';
+import { send } from 'runner:plugin/http@0.1.5';
 
 /** @typedef {import('runner-plugin/http').Options} Options */
 /** @typedef {string | { href: string }} Address */
@@ -8,7 +8,7 @@ const OPTIONS = ['headers', 'json', 'body', 'timeoutMs'];
 
 /** An answer, read to its end. */
 class Response {
-  /** @param {import('runner:plugin/http@0.1.4').Response} answer */
+  /** @param {import('runner:plugin/http@0.1.5').Response} answer */
   constructor({ status, headers, body }) {
     this.status = status;
     this.ok = status >= 200 && status < 300;

@@ -1,7 +1,7 @@
 // Write runner plugins in JavaScript or TypeScript: one file per role, a function in it, and a table of settings.
 //
 // This module makes verdicts and findings, and logs. What runs around an author's function is in guest.js.
-import { log as say } from 'runner:plugin/logging@0.1.4';
+import { log as say } from 'runner:plugin/logging@0.1.5';
 
 /** The candidate may become a voter. */
 export const approve = () => ({ tag: 'approve' });

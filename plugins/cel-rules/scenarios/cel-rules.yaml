@@ -90,7 +90,7 @@ grants:
 settings:
   requests:
   - { name: ticket, url: "https://tickets.example.com/", bearerSecret: token }
-expect: { refused: "*imports what it was not granted: runner:plugin/secrets@0.1.4" }
+expect: { refused: "*imports what it was not granted: runner:plugin/secrets@0.1.5" }
 ---
 name: so do requests and objects
 role: health-check
@@ -98,7 +98,7 @@ grants: {}
 settings:
   requests: [{ name: ticket, url: "https://tickets.example.com/" }]
   objects: [{ name: nodes, apiVersion: v1, kind: Node }]
-expect: { refused: "*imports what it was not granted: *http@0.1.4*kubernetes@0.1.4" }
+expect: { refused: "*imports what it was not granted: *http@0.1.5*kubernetes@0.1.5" }
 ---
 name: a rule reads a member's metrics
 settings:

@@ -80,7 +80,7 @@ impl Plugin for Cel {
 
 impl HealthCheck for Cel {
     fn check(&self, cluster: &Cluster, newcomer: &Newcomer) -> Result<Vec<Finding>> {
-        let scope = Scope::new(self, &Facts::for_check(cluster, newcomer))?;
+        let scope = Scope::new(self, &Facts::for_check(cluster, newcomer)?)?;
         let (mut findings, mut unknown) = (Vec::new(), None);
         for check in &self.checks {
             let severity = check.severity.unwrap_or(Severity::Error);
@@ -118,7 +118,7 @@ impl HealthCheck for Cel {
 
 impl Promotion for Cel {
     fn evaluate(&self, cluster: &Cluster, candidate: &Member, window: &Samples) -> Result<Verdict> {
-        let scope = Scope::new(self, &Facts::for_promotion(cluster, candidate, window))?;
+        let scope = Scope::new(self, &Facts::for_promotion(cluster, candidate, window)?)?;
         let mut failure = None;
         for criterion in &self.promotion {
             let (reason, least_ms) = match criterion.rule().judge(&scope) {

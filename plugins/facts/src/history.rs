@@ -27,7 +27,7 @@ pub struct EntryFacts {
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct AuthorFacts {
+struct AuthorFacts {
     user: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     sudo_user: Option<String>,

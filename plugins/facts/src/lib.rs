@@ -1,10 +1,15 @@
 //! The facts of a call as one document, for rules in CEL and in Rego. What is not known is absent, so that no rule
 //! judges a made-up value.
 
-use runner_plugin::change::{self, Change, Labels, Participant};
+use std::collections::BTreeMap;
+
+use runner_plugin::change::Labels;
 use runner_plugin::prelude::*;
 use serde::Serialize;
 
+use self::change::{ChangeFacts, FactValue};
+
+mod change;
 pub mod comparison;
 pub mod history;
 pub mod metrics;
@@ -103,7 +108,7 @@ struct NewcomerFacts {
     name: String,
     peer_urls: Vec<String>,
     client_urls: Vec<String>,
-    labels: Labels,
+    labels: FactValue,
     #[serde(skip_serializing_if = "Option::is_none")]
     version: Option<String>,
 }
@@ -122,54 +127,35 @@ struct SampleFacts {
     reachable: bool,
 }
 
-/// The change of the members.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct ChangeFacts {
-    operation: String,
-    run: String,
-    initiator: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    author: Option<history::AuthorFacts>,
-    labels: Labels,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    joining: Option<ParticipantFacts>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    leaving: Option<ParticipantFacts>,
-    leaving_is_lost: bool,
-    voters_after: Vec<ParticipantFacts>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    override_reason: Option<String>,
-}
-
-/// A member that is in the cluster before or after the change.
-#[derive(Debug, Serialize)]
-struct ParticipantFacts {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    id: Option<String>,
-    name: String,
-    labels: Labels,
-}
-
 impl Facts {
     /// Reads the facts for a check.
-    pub fn for_check(cluster: &Cluster, newcomer: &Newcomer) -> Self {
-        let facts = Self::read_common(cluster);
-        let joining = facts.change.as_ref().map(|change| change.joining.as_ref());
-        // The contract passes a newcomer even in a removal.
-        let is_removal = matches!(joining, Some(None));
-        let newcomer = (!is_removal).then(|| NewcomerFacts {
+    ///
+    /// # Errors
+    ///
+    /// Fails if runner lacks a declared fact.
+    pub fn for_check(cluster: &Cluster, newcomer: &Newcomer) -> Result<Self> {
+        let facts = Self::read_common(cluster)?;
+        // The contract passes a newcomer even in a removal, where nobody joins.
+        let labels = match &facts.change {
+            Some(change) => change.find_joining_labels().cloned(),
+            None => Some(FactValue::Object(BTreeMap::new())),
+        };
+        let newcomer = labels.map(|labels| NewcomerFacts {
             name: newcomer.name(),
             peer_urls: newcomer.peer_urls(),
             client_urls: newcomer.client_urls(),
-            labels: joining.flatten().map(|joining| joining.labels.clone()).unwrap_or_default(),
+            labels,
             version: newcomer.version(),
         });
-        Self { newcomer, ..facts }
+        Ok(Self { newcomer, ..facts })
     }
 
     /// Reads the facts for a promotion.
-    pub fn for_promotion(cluster: &Cluster, candidate: &Member, window: &Samples) -> Self {
+    ///
+    /// # Errors
+    ///
+    /// Fails if runner lacks a declared fact.
+    pub fn for_promotion(cluster: &Cluster, candidate: &Member, window: &Samples) -> Result<Self> {
         let read_sample = |sample: Sample<'_>| SampleFacts {
             at: to_int(sample.at_ms()),
             leader_index: to_int(sample.leader_index()),
@@ -181,41 +167,18 @@ impl Facts {
         };
         let oldest = window.len().saturating_sub(MAX_SAMPLES);
         let window = Some(window.iter().skip(oldest as usize).map(read_sample).collect());
-        Self { candidate: Some(read_member(candidate)), window, ..Self::read_common(cluster) }
+        Ok(Self { candidate: Some(read_member(candidate)), window, ..Self::read_common(cluster)? })
     }
 
-    fn read_common(cluster: &Cluster) -> Self {
+    fn read_common(cluster: &Cluster) -> Result<Self> {
         let cluster = ClusterFacts {
             id: cluster.id(),
             members: cluster.members().iter().map(read_member).collect(),
             quorum: cluster.quorum().into(),
             fault_tolerance: cluster.fault_tolerance().into(),
         };
-        let change = change::current().map(ChangeFacts::from);
-        Self { cluster, now: to_int(clock::now_ms()), change, newcomer: None, candidate: None, window: None }
-    }
-}
-
-impl From<Change> for ChangeFacts {
-    fn from(change: Change) -> Self {
-        Self {
-            operation: change.operation,
-            run: change.run,
-            initiator: change.initiator,
-            author: change::author().map(Into::into),
-            labels: change.labels,
-            joining: change.joining.map(Into::into),
-            leaving: change.leaving.map(Into::into),
-            leaving_is_lost: change.leaving_is_lost,
-            voters_after: change.voters_after.into_iter().map(Into::into).collect(),
-            override_reason: change.override_reason,
-        }
-    }
-}
-
-impl From<Participant> for ParticipantFacts {
-    fn from(Participant { id, name, labels }: Participant) -> Self {
-        Self { id, name, labels }
+        let change = ChangeFacts::read()?;
+        Ok(Self { cluster, now: to_int(clock::now_ms()), change, newcomer: None, candidate: None, window: None })
     }
 }
 

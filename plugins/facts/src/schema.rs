@@ -171,7 +171,8 @@ const NEWCOMER_RECORD: Record = Record {
     ],
 };
 
-const CHANGE_RECORD: Record = Record {
+/// The change. Its facts are read from runner by these names.
+pub const CHANGE_RECORD: Record = Record {
     name: "the change",
     fields: &[
         declare("operation", Type::Text(Form::Choice("operation", &["join", "replace", "promote", "remove"])), Always, ""),

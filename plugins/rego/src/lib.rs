@@ -86,7 +86,7 @@ impl HealthCheck for Rego {
     fn check(&self, cluster: &Cluster, newcomer: &Newcomer) -> Result<Vec<Finding>> {
         let is_removal = change::current().is_some_and(|change| change.operation == "remove");
         negations::skip_newcomer_rules(self.skip_newcomer_rules && is_removal);
-        let facts = Facts::for_check(cluster, newcomer);
+        let facts = Facts::for_check(cluster, newcomer)?;
         let mut policy = self.prepare(&facts)?;
         let (mut findings, mut failure) = (Vec::new(), None);
         for (kind, severity) in
@@ -114,7 +114,7 @@ impl HealthCheck for Rego {
 
 impl Promotion for Rego {
     fn evaluate(&self, cluster: &Cluster, candidate: &Member, window: &Samples) -> Result<Verdict> {
-        let facts = Facts::for_promotion(cluster, candidate, window);
+        let facts = Facts::for_promotion(cluster, candidate, window)?;
         let mut policy = self.prepare(&facts)?;
         let mut failure = None;
         for kind in [RuleKind::Reject, RuleKind::Wait] {

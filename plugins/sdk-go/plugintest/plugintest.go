@@ -102,6 +102,15 @@ func SetHistory(t testing.TB, entries ...plugin.HistoryEntry) { setHook(t, &hook
 // SetHistoryError makes plugin.History fail until the test ends.
 func SetHistoryError(t testing.TB, err error) { setHook(t, &hook.History, err) }
 
+// SetFact sets the JSON that plugin.Fact reads under this name until the test ends. Without it, reading the fact fails.
+func SetFact(t testing.TB, name, json string) {
+	before := hook.Facts
+	hook.Facts = map[string]string{}
+	maps.Copy(hook.Facts, before)
+	hook.Facts[name] = json
+	t.Cleanup(func() { hook.Facts = before })
+}
+
 // SetMetric sets a metric of the member with this id until the test ends. Without it, reading the metric fails.
 func SetMetric(t testing.TB, id, name string, measurement plugin.Measurement) {
 	setMetric(t, id, name, measurement)

@@ -1,5 +1,5 @@
 // `fetch`. The build imports this module if the project declares the capability `http`.
-import { send } from 'runner:plugin/http@0.1.4';
+import { send } from 'runner:plugin/http@0.1.5';
 import { dueTimesMs } from '../globals/abort.js';
 import { Request, Response } from '../globals/messages.js';
 import { findLastDueMs, isCalled, queueRequest, readElapsedMs, runNextTimer } from '../globals/queue.js';

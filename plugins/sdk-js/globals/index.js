@@ -1,7 +1,7 @@
 // Installs the globals that QuickJS lacks, and a clock. globals.d.ts has their types.
 //
 // The top level of a plugin's modules runs while it is built, when runner cannot be called. `beginCall` ends that phase.
-import { nowMs } from 'runner:plugin/clock@0.1.4';
+import { nowMs } from 'runner:plugin/clock@0.1.5';
 import { log, text } from 'runner-plugin';
 import { AbortController, AbortSignal } from './abort.js';
 import { TextDecoder, TextEncoder } from './encoding.js';

@@ -1,5 +1,5 @@
 // The random half of `crypto`, and `Math.random`.
-import { bytes } from 'runner:plugin/random@0.1.4';
+import { bytes } from 'runner:plugin/random@0.1.5';
 import { isCalled } from './queue.js';
 
 /** The most bytes that runner hands out at once. */

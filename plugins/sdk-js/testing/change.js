@@ -10,6 +10,9 @@ export { memberMetric } from './metrics.js';
 /** @type {{ author: Values | null, policies: Values[], history: Values[] | Error }} */
 const faked = { author: null, policies: [], history: [] };
 
+/** @type {Map<string, string>} */
+const fakedFacts = new Map();
+
 /** @param {Values | null} given */
 const createIdentity = (given) => given && fillIn({ user: 'root', sudoUser: null, host: 'scenario' }, given);
 
@@ -65,6 +68,21 @@ export function fakeMetric(id, name, given) {
   const { value, rate = null, quantile = null } = fillIn({ value: null, rate: null, quantile: null }, given);
   if (typeof value !== 'number') throw new TypeError('a measurement needs a number as its `value`');
   setMetric(id, name, { value, rate, quantile });
+}
+
+/**
+ * @param {string} name
+ * @param {unknown} value
+ */
+export function fakeFact(name, value) {
+  fakedFacts.set(name, JSON.stringify(value));
+}
+
+/** @param {string} name */
+export function fact(name) {
+  const json = fakedFacts.get(name);
+  if (json === undefined) throw new Error(`the test has set no fact \`${name}\``);
+  return json;
 }
 
 export const author = () => faked.author;

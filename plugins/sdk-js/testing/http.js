@@ -18,8 +18,8 @@ export function fakeHttp(answer) {
 }
 
 /**
- * @param {import('runner:plugin/http@0.1.4').Request} request
- * @returns {import('runner:plugin/http@0.1.4').Response}
+ * @param {import('runner:plugin/http@0.1.5').Request} request
+ * @returns {import('runner:plugin/http@0.1.5').Response}
  */
 export function send(request) {
   const sent = {

@@ -1,6 +1,6 @@
 // The metrics that a unit test has set.
 
-/** @typedef {import('runner:plugin/change@0.1.4').Measurement} Measurement */
+/** @typedef {import('runner:plugin/change@0.1.5').Measurement} Measurement */
 
 /** @type {Map<string, Measurement | Error>} */
 const faked = new Map();

@@ -9,7 +9,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
 const FAKED = ['change', 'clock', 'http', 'logging', 'secrets'];
-const VERSIONS = ['0.1.1', '0.1.2', '0.1.3', '0.1.4'];
+const VERSIONS = ['0.1.1', '0.1.2', '0.1.3', '0.1.4', '0.1.5'];
 const SDK = fileURLToPath(new URL('..', import.meta.url));
 const OUTPUT = join(SDK, '../test');
 

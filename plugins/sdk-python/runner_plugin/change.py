@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from typing import Any
 
 from .failure import Failure
 
@@ -14,6 +15,7 @@ __all__ = [
     "Policy",
     "author",
     "current",
+    "fact",
     "history",
     "member_metric",
     "policies",
@@ -122,6 +124,7 @@ _read_author: Callable[[], Identity | None] | None = None
 _read_policies: Callable[[], list[Policy]] | None = None
 _read_history: Callable[[], list[HistoryEntry]] | None = None
 _read_member_metric: Callable[[str, str], Measurement] | None = None
+_read_fact: Callable[[str], Any] | None = None
 
 
 def current() -> Change | None:
@@ -161,3 +164,13 @@ def member_metric(member_id: str, name: str) -> Measurement:
     if _read_member_metric is None:
         raise Failure("unavailable", "there are no metrics outside a component")
     return _read_member_metric(member_id, name)
+
+
+def fact(name: str) -> Any:
+    """Returns the fact that rules know as `change.NAME`, or None if it is absent. Needs contract 0.1.5.
+
+    Raises a `Failure` of the kind `unavailable` if this runner has no such fact, or if the call is about no change.
+    """
+    if _read_fact is None:
+        raise Failure("unavailable", "there are no facts outside a component")
+    return _read_fact(name)

@@ -1,5 +1,7 @@
 """Converts the contract's `change` into the SDK's types."""
 
+import json
+
 from componentize_py_types import Err
 from wit_world.imports import change as host
 from wit_world.imports import facts
@@ -15,6 +17,7 @@ def install() -> None:
     change._read_policies = lambda: _convert_policies(host.policies())
     change._read_history = _read_history
     change._read_member_metric = _read_member_metric
+    change._read_fact = _read_fact
     facts.Member.labels = _read_member_labels
     facts.Member.metric = lambda member, name: change.member_metric(member.id(), name)
 
@@ -51,6 +54,17 @@ def _read_member_metric(member_id: str, name: str) -> change.Measurement:
     except Err as error:
         raise Failure("unavailable", error.value) from None
     return change.Measurement(measurement.value, measurement.rate, measurement.quantile)
+
+
+def _read_fact(name: str) -> object:
+    # The runtime traps on an argument of another type.
+    if not isinstance(name, str):
+        raise TypeError(f"a fact's name must be a string, not {name!r}")
+    try:
+        text = host.fact(name)
+    except Err as error:
+        raise Failure("unavailable", error.value) from None
+    return json.loads(text)
 
 
 def _read_history() -> list[change.HistoryEntry]:

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::de::DeserializeOwned;
+
 #[cfg(not(target_family = "wasm"))]
 use crate::fake::history as source;
 #[cfg(target_family = "wasm")]
@@ -144,4 +146,14 @@ pub fn history() -> Result<Vec<HistoryEntry>> {
 /// Fails if the entry has no such metric, or if the metric could not be read. Decide about a repair before you call this.
 pub fn member_metric(id: &str, name: &str) -> Result<Measurement> {
     source::read_metric(id, name).map_err(Error::new)
+}
+
+/// Returns the fact that rules know as `change.NAME`. Read a fact that can be absent as an `Option`.
+///
+/// # Errors
+///
+/// Fails if this runner has no such fact, if the call is about no change, or if the fact is not a `T`.
+pub fn fact<T: DeserializeOwned>(name: &str) -> Result<T> {
+    let json = source::read_fact(name).map_err(Error::new)?;
+    serde_json::from_str(&json).map_err(|error| Error::new(format!("the fact `{name}` cannot be read: {error}")))
 }

@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
 /// The name of a constant, and the folder whose files it holds.
-const EMBEDDED: [(&str, &str); 7] = [
+const EMBEDDED: [(&str, &str); 8] = [
     ("CONTRACT", "../../../wit"),
+    ("CONTRACT_0_1_4", "../../../wit/released/0.1.4"),
     ("TEMPLATES", "templates"),
     ("SDK_C", "../../../plugins/sdk-c"),
     ("SDK_GO", "../../../plugins/sdk-go"),

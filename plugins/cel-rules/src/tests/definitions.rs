@@ -19,6 +19,10 @@ fn set_ticket(ticket: Option<&str>) {
     let mut change = Change::default();
     change.operation = "remove".to_owned();
     change.labels.extend(ticket.map(|ticket| ("ticket".to_owned(), ticket.to_owned())));
+    let facts = json!({ "operation": change.operation, "labels": change.labels });
+    for field in rule_facts::schema::CHANGE_RECORD.fields {
+        fake::set_fact(field.name, &facts[field.name].to_string());
+    }
     fake::set_change(Some(change));
 }
 

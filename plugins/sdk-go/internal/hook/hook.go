@@ -26,6 +26,9 @@ var (
 	History  any // []plugin.HistoryEntry, or an error
 )
 
+// Facts has the JSON that a test has set, by name.
+var Facts map[string]string
+
 // MetricKey names one metric of one member.
 type MetricKey struct{ MemberID, Name string }
 

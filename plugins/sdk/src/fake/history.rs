@@ -1,4 +1,4 @@
-//! The facts that every call gets: the author, the policies, the cluster's history and the members' metrics.
+//! The facts that every call gets: the author, the policies, the cluster's history, the members' metrics and the facts by name.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -13,6 +13,7 @@ thread_local! {
     static POLICIES: RefCell<Vec<Policy>> = const { RefCell::new(Vec::new()) };
     static HISTORY: RefCell<Result<Vec<HistoryEntry>, String>> = const { RefCell::new(Ok(Vec::new())) };
     static METRICS: RefCell<Metrics> = const { RefCell::new(BTreeMap::new()) };
+    static FACTS: RefCell<BTreeMap<String, String>> = const { RefCell::new(BTreeMap::new()) };
 }
 
 /// Sets what [`change::author`](crate::change::author) returns in this thread. By default there is none.
@@ -33,6 +34,16 @@ pub fn set_history(history: Result<Vec<HistoryEntry>, String>) {
 /// Sets what [`change::member_metric`](crate::change::member_metric) returns in this thread, or why it fails. By default it fails.
 pub fn set_metric(id: &str, name: &str, measurement: Result<Measurement, String>) {
     METRICS.with_borrow_mut(|metrics| metrics.insert((id.to_owned(), name.to_owned()), measurement));
+}
+
+/// Sets the JSON that [`change::fact`](crate::change::fact) reads under this name in this thread. By default it fails.
+pub fn set_fact(name: &str, json: &str) {
+    FACTS.with_borrow_mut(|facts| facts.insert(name.to_owned(), json.to_owned()));
+}
+
+pub(crate) fn read_fact(name: &str) -> Result<String, String> {
+    let found = FACTS.with_borrow(|facts| facts.get(name).cloned());
+    found.ok_or_else(|| format!("the test has set no fact `{name}`"))
 }
 
 pub(crate) fn read_metric(id: &str, name: &str) -> Result<Measurement, String> {

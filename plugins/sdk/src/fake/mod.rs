@@ -20,7 +20,7 @@
 use std::cell::{Cell, RefCell};
 
 pub use cluster::{Cluster, Member, Newcomer};
-pub use history::{set_author, set_history, set_metric, set_policies};
+pub use history::{set_author, set_fact, set_history, set_metric, set_policies};
 pub use samples::{Sample, Samples};
 
 use crate::change::Change;

@@ -52,6 +52,10 @@ pub(crate) fn read_metric(id: &str, name: &str) -> Result<Measurement, String> {
     Ok(Measurement { value, rate, quantile })
 }
 
+pub(crate) fn read_fact(name: &str) -> Result<String, String> {
+    wit::fact(name)
+}
+
 fn convert_author(wit::Identity { user, sudo_user, host }: wit::Identity) -> Author {
     Author { user, sudo_user, host }
 }

@@ -14,15 +14,15 @@ wasmtime::component::bindgen!({
     inline: "
         package runner:host;
         world everything {
-            include runner:plugin/health-check-plugin@0.1.4;
-            include runner:plugin/promotion-plugin@0.1.4;
-            include runner:plugin/notifier-plugin@0.1.4;
-            import runner:plugin/random@0.1.4;
-            import runner:plugin/http@0.1.4;
-            import runner:plugin/kubernetes@0.1.4;
-            import runner:plugin/probes@0.1.4;
-            import runner:plugin/etcd@0.1.4;
-            import runner:plugin/secrets@0.1.4;
+            include runner:plugin/health-check-plugin@0.1.5;
+            include runner:plugin/promotion-plugin@0.1.5;
+            include runner:plugin/notifier-plugin@0.1.5;
+            import runner:plugin/random@0.1.5;
+            import runner:plugin/http@0.1.5;
+            import runner:plugin/kubernetes@0.1.5;
+            import runner:plugin/probes@0.1.5;
+            import runner:plugin/etcd@0.1.5;
+            import runner:plugin/secrets@0.1.5;
         }
     ",
     world: "runner:host/everything",

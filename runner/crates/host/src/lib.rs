@@ -49,6 +49,7 @@ mod loading;
 mod log;
 mod metric_uses;
 mod mistakes;
+mod named_facts;
 mod optional;
 mod plugins;
 mod pool;

@@ -14,7 +14,7 @@ use super::{wasi_http, wasi_random};
 use runner_config::grants::Capability;
 
 /// The patch version that this runner implements.
-const OURS: &str = "0.1.4";
+const OURS: &str = "0.1.5";
 
 /// A component that is ready to be instantiated, and the names of its imports that this runner lacks.
 pub(super) struct Linked {

@@ -353,7 +353,7 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 
 /// A plugin for a tool that knows nothing of runner.
 const WITHOUT_SDK: &str = r#"
-import { get } from "runner:plugin/settings@0.1.4";
+import { get } from "runner:plugin/settings@0.1.5";
 export const configuration = { validate: () => [] };
 export const promotion = {
     evaluate(cluster, candidate, window) {
@@ -379,7 +379,7 @@ fn the_printed_contract_is_enough_for_another_tool() {
         fs::create_dir_all(wit.join("deps")).unwrap();
         fs::write(
             wit.join("world.wit"),
-            "package local:mine;\nworld mine { include runner:plugin/promotion-plugin@0.1.4; }\n",
+            "package local:mine;\nworld mine { include runner:plugin/promotion-plugin@0.1.5; }\n",
         )
         .unwrap();
         if form == "text" {

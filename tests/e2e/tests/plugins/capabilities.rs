@@ -68,7 +68,7 @@ async fn what_is_not_granted_is_refused_at_load_by_name() {
         grants.as_object_mut().unwrap().remove(capability.name());
         let error = load(curious(&grants, json!({})), SystemProvider::default()).ready().await.unwrap_err();
         let name = capability.name();
-        let expected = format!("plugin `curious` imports what it was not granted: runner:plugin/{name}@0.1.4");
+        let expected = format!("plugin `curious` imports what it was not granted: runner:plugin/{name}@0.1.5");
         assert_eq!(error.message.plain(), expected);
         assert!(error.hints[0].plain().contains(&format!("for example: {name}: ")), "{:?}", error.hints);
     }

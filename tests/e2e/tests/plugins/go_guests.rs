@@ -107,7 +107,7 @@ async fn a_component_imports_the_contract_and_nothing_else() {
         let described = inspect(guest(name), compiled_plugins().as_deref()).unwrap();
         let mut found = described.imports;
         found.sort();
-        let mut expected: Vec<String> = imports.iter().map(|import| format!("runner:plugin/{import}@0.1.4")).collect();
+        let mut expected: Vec<String> = imports.iter().map(|import| format!("runner:plugin/{import}@0.1.5")).collect();
         expected.sort();
         assert_eq!((found, described.wasi, described.checks_settings), (expected, false, true), "{name}");
         let roles = if name == "go-stress" { 3 } else { 1 };

@@ -5,10 +5,11 @@ import * as change from 'runner:plugin/change@0.1.3';
 import { nowMs } from 'runner:plugin/clock@0.1.2';
 import * as secrets from 'runner:plugin/secrets@0.1.1';
 import { text } from 'runner-plugin';
-import { author, history, memberMetric, policies } from 'runner-plugin/change';
+import { author, fact, history, memberMetric, policies } from 'runner-plugin/change';
 import * as http from 'runner-plugin/http';
 import {
-  fakeAuthor, fakeCluster, fakeHistory, fakeHttp, fakeLog, fakeMember, fakeMetric, fakePolicies, fakeSamples, fakeSecrets,
+  fakeAuthor, fakeCluster, fakeFact, fakeHistory, fakeHttp, fakeLog, fakeMember, fakeMetric, fakePolicies, fakeSamples,
+  fakeSecrets,
 } from 'runner-plugin/testing';
 import { healthCheck } from '../src/health-check.js';
 import { notifier } from '../src/notifier.js';
@@ -49,6 +50,9 @@ test('requests and secrets are answered only by the test', () => {
 
 test('the author, the policies and the history are those of the test', () => {
   assert.deepEqual([author(), policies(), history(), change.history()], [null, [], [], []]);
+  assert.throws(() => fact('labels'), /no fact `labels`/);
+  fakeFact('labels', { ticket: 'CHG-7' });
+  assert.deepEqual(fact('labels'), { ticket: 'CHG-7' });
 
   const prod = { name: 'prod', digest: `sha256:${'0'.repeat(64)}` };
   fakeAuthor({ sudoUser: 'ada' });

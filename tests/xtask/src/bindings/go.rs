@@ -25,29 +25,29 @@ const INTERNAL: &str = "runner.dev/plugin/internal";
 const WORLDS: &str = "
     package runner:sdk-go;
     world imports {
-        import runner:plugin/facts@0.1.4;
-        import runner:plugin/logging@0.1.4;
-        import runner:plugin/clock@0.1.4;
-        import runner:plugin/settings@0.1.4;
-        import runner:plugin/change@0.1.4;
-        import runner:plugin/random@0.1.4;
-        import runner:plugin/http@0.1.4;
-        import runner:plugin/kubernetes@0.1.4;
-        import runner:plugin/probes@0.1.4;
-        import runner:plugin/etcd@0.1.4;
-        import runner:plugin/secrets@0.1.4;
+        import runner:plugin/facts@0.1.5;
+        import runner:plugin/logging@0.1.5;
+        import runner:plugin/clock@0.1.5;
+        import runner:plugin/settings@0.1.5;
+        import runner:plugin/change@0.1.5;
+        import runner:plugin/random@0.1.5;
+        import runner:plugin/http@0.1.5;
+        import runner:plugin/kubernetes@0.1.5;
+        import runner:plugin/probes@0.1.5;
+        import runner:plugin/etcd@0.1.5;
+        import runner:plugin/secrets@0.1.5;
     }
-    world configuration { export runner:plugin/configuration@0.1.4; }
-    world health-check { export runner:plugin/health-check@0.1.4; }
-    world promotion { export runner:plugin/promotion@0.1.4; }
-    world notifier { export runner:plugin/notifier@0.1.4; }
+    world configuration { export runner:plugin/configuration@0.1.5; }
+    world health-check { export runner:plugin/health-check@0.1.5; }
+    world promotion { export runner:plugin/promotion@0.1.5; }
+    world notifier { export runner:plugin/notifier@0.1.5; }
 ";
 
 const WORLD_NAMES: [&str; 5] = ["imports", "configuration", "health-check", "promotion", "notifier"];
 
 /// How many places of the bindings are guarded. If a new generator writes them differently, the numbers no longer
 /// match.
-const EXPECTED: Guarded = Guarded { calls: 71, drops: 10, holds: 56 };
+const EXPECTED: Guarded = Guarded { calls: 72, drops: 10, holds: 57 };
 
 /// Counts the guarded places of generated text.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]

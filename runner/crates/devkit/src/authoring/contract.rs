@@ -11,10 +11,10 @@ use runner_config::grants::Capability;
 use runner_core::Problem;
 
 /// The contract's version.
-pub const VERSION: &str = "0.1.4";
+pub const VERSION: &str = "0.1.5";
 
 /// The versions that a JavaScript plugin's imports may name, oldest first.
-pub(crate) const SUPPORTED_VERSIONS: &[&str] = &["0.1.1", "0.1.2", "0.1.3", VERSION];
+pub(crate) const SUPPORTED_VERSIONS: &[&str] = &["0.1.1", "0.1.2", "0.1.3", "0.1.4", VERSION];
 
 /// The name of every project's world, in the package [`PACKAGE`].
 pub const WORLD: &str = "plugin";
@@ -22,28 +22,32 @@ pub const WORLD: &str = "plugin";
 /// The package that contains a project's world.
 pub const PACKAGE: &str = "local:plugin";
 
-/// Returns the contract's files as paths and texts: the files at the top of the folder `wit/`.
-pub fn files() -> impl Iterator<Item = (&'static str, &'static str)> {
-    files::CONTRACT.iter().copied()
+/// The versions that `runner plugin wit` prints. A world names one version, so a project's script asks for that one.
+pub const PRINTED_VERSIONS: [&str; 2] = ["0.1.4", VERSION];
+
+/// Returns the files of one of the [`PRINTED_VERSIONS`], as paths and texts.
+fn list_files(version: &str) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let files = if version == VERSION { files::CONTRACT } else { files::CONTRACT_0_1_4 };
+    files.iter().copied()
 }
 
-/// Returns the whole contract as one WIT text, for tools that take a single file.
-pub fn print_text() -> String {
+/// Returns one of the [`PRINTED_VERSIONS`] as one WIT text, for tools that take a single file.
+pub fn print_text(version: &str) -> String {
     // A package's name is written once, at the top of its first file.
-    let mut texts: Vec<&str> = files().map(|(_, text)| text.trim_end()).collect();
+    let mut texts: Vec<&str> = list_files(version).map(|(_, text)| text.trim_end()).collect();
     texts.sort_by_key(|text| !text.lines().any(|line| line.starts_with("package ")));
     texts.join("\n\n") + "\n"
 }
 
-/// Returns the contract as a binary WIT package: the form in which registries keep packages, and which `wkg` and
-/// `wasm-tools` read.
+/// Returns one of the [`PRINTED_VERSIONS`] as a binary WIT package: the form in which registries keep packages, and which
+/// `wkg` and `wasm-tools` read.
 ///
 /// # Errors
 ///
 /// An error is a bug in runner, and says so.
-pub fn encode_package() -> Result<Vec<u8>, Problem> {
+pub fn encode_package(version: &str) -> Result<Vec<u8>, Problem> {
     let mut resolve = Resolve::default();
-    let package = resolve.push_group(parse(files())?).map_err(|e| bug(&e))?;
+    let package = resolve.push_group(parse(list_files(version))?).map_err(|e| bug(&e))?;
     wit_component::encode(&resolve, package).map_err(|e| bug(&e))
 }
 
@@ -85,7 +89,7 @@ pub fn resolve(project: &Project) -> Result<(Resolve, WorldId), Problem> {
 /// Fails if the text is not valid WIT, or has no such world.
 pub(crate) fn resolve_text(text: &str) -> Result<(Resolve, WorldId), Problem> {
     let mut resolve = Resolve::default();
-    resolve.push_group(parse(files())?).map_err(|e| bug(&e))?;
+    resolve.push_group(parse(list_files(VERSION))?).map_err(|e| bug(&e))?;
     let package = resolve.push_group(parse([("world.wit", text)])?).map_err(|e| bug(&e))?;
     let world = resolve.select_world(&[package], Some(WORLD)).map_err(|e| bug(&e))?;
     Ok((resolve, world))
@@ -121,8 +125,8 @@ mod tests {
     #[test]
     fn a_world_has_the_roles_and_capabilities_that_are_declared() {
         let text = world(&project(&[Role::Promotion], &[Capability::Http]));
-        let expected = "package local:plugin;\n\nworld plugin {\n  include runner:plugin/promotion-plugin@0.1.4;\n  import \
-                        runner:plugin/http@0.1.4;\n  import runner:plugin/random@0.1.4;\n}\n";
+        let expected = "package local:plugin;\n\nworld plugin {\n  include runner:plugin/promotion-plugin@0.1.5;\n  import \
+                        runner:plugin/http@0.1.5;\n  import runner:plugin/random@0.1.5;\n}\n";
         assert_eq!(text, expected);
     }
 
@@ -138,13 +142,17 @@ mod tests {
 
     #[test]
     fn the_text_and_the_package_are_the_whole_contract() {
-        let mut of_files = Resolve::default();
-        of_files.push_path(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../wit")).unwrap();
-        let mut of_text = Resolve::default();
-        of_text.push_str("contract.wit", &print_text()).unwrap();
-        assert_eq!(printed(&of_text), printed(&of_files));
-        let of_package = wit_component::decode(&encode_package().unwrap()).unwrap();
-        assert_eq!(printed(of_package.resolve()), printed(&of_files));
+        let wit = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../wit");
+        for version in PRINTED_VERSIONS {
+            let folder = if version == VERSION { wit.clone() } else { wit.join("released").join(version) };
+            let mut of_files = Resolve::default();
+            of_files.push_path(folder).unwrap();
+            let mut of_text = Resolve::default();
+            of_text.push_str("contract.wit", &print_text(version)).unwrap();
+            assert_eq!(printed(&of_text), printed(&of_files), "{version}");
+            let of_package = wit_component::decode(&encode_package(version).unwrap()).unwrap();
+            assert_eq!(printed(of_package.resolve()), printed(&of_files), "{version}");
+        }
     }
 
     #[test]
@@ -158,10 +166,10 @@ mod tests {
         assert_eq!(exports.len(), Role::ALL.len() + 1, "{exports:?}");
         let imports = names(&mut world.imports.keys());
         for capability in Capability::ALL {
-            assert!(imports.contains(&format!("runner:plugin/{}@0.1.4", capability.name())), "{imports:?}");
+            assert!(imports.contains(&format!("runner:plugin/{}@0.1.5", capability.name())), "{imports:?}");
         }
         let released =
             include_str!("../../../../../wit/plugin.wit").lines().find_map(|l| l.strip_prefix("package runner:plugin@"));
-        assert_eq!(released, Some("0.1.4;"), "contract::VERSION is the contract's");
+        assert_eq!(released, Some("0.1.5;"), "contract::VERSION is the contract's");
     }
 }

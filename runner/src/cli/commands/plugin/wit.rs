@@ -15,18 +15,18 @@ pub(in crate::cli) struct Args {
     /// Write a binary WIT package to this file instead, as `wkg` publishes it
     #[arg(long, value_name = "FILE")]
     package: Option<PathBuf>,
-    /// Fail unless the contract has this version, which your world names
-    #[arg(long, value_name = "VERSION", default_value = contract::VERSION, value_parser = [contract::VERSION])]
+    /// The version of the contract that your world names
+    #[arg(long, value_name = "VERSION", default_value = contract::VERSION, value_parser = contract::PRINTED_VERSIONS)]
     contract: String,
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> CommandResult {
     match &args.package {
         None => {
-            let _ = context.printer.data(contract::print_text().trim_end());
+            let _ = context.printer.data(contract::print_text(&args.contract).trim_end());
         }
         Some(file) => {
-            supply::write_file(file, &contract::encode_package().map_err(Failure::bad_input)?)?;
+            supply::write_file(file, &contract::encode_package(&args.contract).map_err(Failure::bad_input)?)?;
             context.printer.say(&format!("wrote runner:plugin@{} to {}", args.contract, file.display()));
         }
     }

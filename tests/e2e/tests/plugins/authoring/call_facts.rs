@@ -8,7 +8,8 @@ use std::path::Path;
 /// for an override, and a label of the first member.
 ///
 /// Further lines have the author, the policies, the history or its error, and a metric of each member. The member that
-/// leaves is no longer listed, so its metric is read by its id.
+/// leaves is no longer listed, so its metric is read by its id. The last two lines have a fact that is read by name, and
+/// the error for an unknown name.
 const SCENARIO: &str = "\
 name: the plugin knows the time and the change
 now: 2031-05-06T07:08:00Z
@@ -54,6 +55,8 @@ expect:
     - metric 120 4.5 0.004
     - 'unmeasured: the member does not answer'
     - metric 3 absent absent
+    - fact true
+    - 'unknown: this runner has no fact `colour`'
 ---
 name: an unreadable history and an unknown metric are errors
 change:
@@ -71,12 +74,13 @@ expect:
   log: ['unreadable: no leader', 'unmeasured: ']
 ";
 
-/// The last three show that sources for earlier contracts still build, and have types.
+/// The last four show that sources for earlier contracts still build, and have types.
 const JAVASCRIPT_IMPORTS: &str = "\
-import { author, history, memberMetric, policies } from 'runner-plugin/change';
+import { author, fact, history, memberMetric, policies } from 'runner-plugin/change';
 import { nowMs } from 'runner:plugin/clock@0.1.1';
 import { operation } from 'runner:plugin/change@0.1.2';
 import { initiator } from 'runner:plugin/change@0.1.3';
+import { leavingIsLost } from 'runner:plugin/change@0.1.4';
 ";
 
 const JAVASCRIPT: &str = "
@@ -103,6 +107,14 @@ const JAVASCRIPT: &str = "
       console.log('metric', m.value, m.rate === undefined ? 'absent' : m.rate, m.quantile === undefined ? 'absent' : m.quantile);
     } catch (error) {
       console.log('unmeasured:', error instanceof Error && error.message);
+    }
+  }
+  if (leavingIsLost() !== fact('leavingIsLost')) throw new Error('the contracts differ');
+  for (const name of ['leavingIsLost', 'colour']) {
+    try {
+      console.log('fact', fact(name));
+    } catch (error) {
+      console.log('unknown:', error instanceof Error && error.message);
     }
   }
 ";
@@ -139,6 +151,11 @@ const PYTHON: &str = r#"
             log.info(" ".join(["metric", *("absent" if n is None else f"{n:g}" for n in (m.value, m.rate, m.quantile))]))
         except Failure as failure:
             log.info(f"unmeasured: {failure.message}")
+    for fact_name in ["leavingIsLost", "colour"]:
+        try:
+            log.info(f"fact {str(change.fact(fact_name) is True).lower()}")
+        except Failure as failure:
+            log.info(f"unknown: {failure.message}")
 "#;
 
 const C: &str = r#"
@@ -173,6 +190,10 @@ const C: &str = r#"
     if (!error && !m.has_rate && !m.has_quantile && isnan(m.rate) && isnan(m.quantile))
       runner_log(RUNNER_INFO, "metric %g absent absent", m.value);
   }
+  const char *json;
+  if (!runner_fact("leavingIsLost", &json)) runner_log(RUNNER_INFO, "fact %s", json);
+  error = runner_fact("colour", &json);
+  if (error && !json) runner_log(RUNNER_INFO, "unknown: %s", error);
 "#;
 
 const GO: &str = r#"
@@ -211,6 +232,13 @@ const GO: &str = r#"
 		report(member.Metric("fsync"))
 	}
 	report(plugin.MemberMetric(c.Leaving.ID, "fsync"))
+	for _, name := range []string{"leavingIsLost", "colour"} {
+		if value, err := plugin.Fact[bool](name); err != nil {
+			fmt.Println("unknown:", err)
+		} else {
+			fmt.Println("fact", value)
+		}
+	}
 "#;
 
 const RUST: &str = r#"
@@ -240,6 +268,12 @@ const RUST: &str = r#"
             match measured {
                 Ok(m) => log::info(format!("metric {} {} {}", m.value, show(m.rate), show(m.quantile))),
                 Err(error) => log::info(format!("unmeasured: {error}")),
+            }
+        }
+        for name in ["leavingIsLost", "colour"] {
+            match runner_plugin::change::fact::<bool>(name) {
+                Ok(value) => log::info(format!("fact {value}")),
+                Err(error) => log::info(format!("unknown: {error}")),
             }
         }
 "#;

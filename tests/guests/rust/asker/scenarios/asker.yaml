@@ -28,4 +28,4 @@ expect: { told: true, log: ["memory: 8 bytes"] }
 ---
 name: what is not granted is refused by name
 grants: { random: true }
-expect: { refused: "*imports what it was not granted: *runner:plugin/secrets@0.1.4*" }
+expect: { refused: "*imports what it was not granted: *runner:plugin/secrets@0.1.5*" }

@@ -14,9 +14,9 @@ mod bindings {
         inline: "
             package test:hostile;
             world hostile {
-                include runner:plugin/health-check-plugin@0.1.4;
-                include runner:plugin/promotion-plugin@0.1.4;
-                include runner:plugin/notifier-plugin@0.1.4;
+                include runner:plugin/health-check-plugin@0.1.5;
+                include runner:plugin/promotion-plugin@0.1.5;
+                include runner:plugin/notifier-plugin@0.1.5;
             }
         ",
         world: "test:hostile/hostile",

@@ -15,9 +15,9 @@ mod bindings {
         inline: "
             package test:prober;
             world prober {
-                include runner:plugin/health-check-plugin@0.1.4;
-                import runner:plugin/kubernetes@0.1.4;
-                import runner:plugin/probes@0.1.4;
+                include runner:plugin/health-check-plugin@0.1.5;
+                import runner:plugin/kubernetes@0.1.5;
+                import runner:plugin/probes@0.1.5;
             }
         ",
         world: "test:prober/prober",

@@ -5,9 +5,9 @@
 ;; `cargo xtask bindings` makes `deny.wasm` of it. wit-component keeps of it what the program calls.
 (module
   (import "env" "memory" (memory 0))
-  (import "runner:plugin/logging@0.1.4" "log" (func $log (param i32 i32 i32)))
-  (import "runner:plugin/clock@0.1.4" "now-ms" (func $now_ms (result i64)))
-  (import "runner:plugin/random@0.1.4" "bytes" (func $bytes (param i32 i32)))
+  (import "runner:plugin/logging@0.1.5" "log" (func $log (param i32 i32 i32)))
+  (import "runner:plugin/clock@0.1.5" "now-ms" (func $now_ms (result i64)))
+  (import "runner:plugin/random@0.1.5" "bytes" (func $bytes (param i32 i32)))
 
   ;; The time of the call in nanoseconds since 1970, or -1 before it has been read; and the nanoseconds since then.
   (global $start (mut i64) (i64.const -1))
