@@ -124,7 +124,7 @@ async fn close(mut run: Run, ending: Ending, interrupt: &Interrupt) -> Conclusio
 
     let Ending { conclusion, is_changed, stays_open } = ending;
     if !stays_open && let Err(failure) = run.record(Record::Finished { outcome: conclusion.outcome }) {
-        tracing::warn!("{:?}", failure.message);
+        tracing::warn!("{}", failure.message.quote());
     }
 
     let mut finished = Event::now(describe_end(&run, &conclusion, is_changed));

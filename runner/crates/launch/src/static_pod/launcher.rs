@@ -342,7 +342,7 @@ impl Launcher for StaticPodLauncher {
         Ok(self
             .end(whose)
             .await
-            .inspect_err(|error| tracing::warn!("the learner cannot be restarted: {:?}", error.message))
+            .inspect_err(|error| tracing::warn!("the learner cannot be restarted: {}", error.message.quote()))
             .is_ok())
     }
 

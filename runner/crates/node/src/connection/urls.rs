@@ -3,7 +3,7 @@
 use runner_core::pipeline::Failure;
 use runner_core::url::host;
 
-/// Does the same as [`parse_endpoint`] for a value of `--endpoints`.
+/// Parses a value of `--endpoints`.
 pub fn endpoint(text: &str, insecure: bool) -> Result<String, Failure> {
     parse_endpoint(text, insecure).map_err(|failure| name_flag("--endpoints", failure))
 }

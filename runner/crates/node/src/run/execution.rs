@@ -29,10 +29,6 @@ pub(crate) async fn execute_join(
     journal: Journal,
     host: &dyn Host,
 ) -> Result<Outcome, Failure> {
-    let mut kept = setup.clone();
-    large_settings::keep_apart(&mut kept.run.policy.plugins, state.folder());
-    let mut kept = kept.encode()?;
-
     let order = RunOrder::of_member(plan, setup, state);
     let report = order.open_report(journal.state().begun.as_ref().map(|begun| &begun.setup), host);
     let recorder = Some(order.start_recording(&*report));
@@ -44,10 +40,13 @@ pub(crate) async fn execute_join(
     let observers = Observers { report: &report, sink, recorder };
     let services = order.create_services(&Workflow::Join(join.clone()), session.as_ref(), observers, host)?;
     let launcher = build_launcher(setup, host);
-    let interrupt = host.listen(Interruptible::Join);
 
+    let mut kept = setup.clone();
+    large_settings::keep_apart(&mut kept.run.policy.plugins, state.folder());
+    let mut kept = kept.encode()?;
     report.store_flags(&mut kept);
 
+    let interrupt = host.listen(Interruptible::Join);
     let pipeline = Pipeline { plan: plan.clone(), services, interrupt, started: report.take_start_time() };
     let conclusion = pipeline.join(operation, join, launcher, journal, kept).await;
     if let Some(session) = session {

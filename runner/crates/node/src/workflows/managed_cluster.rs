@@ -27,7 +27,7 @@ use crate::state::MemberState;
 pub struct ManagedCluster {
     pub trust: Trust,
     pub search: EndpointSearch,
-    /// Where the cluster was found. Empty before [`Self::find`].
+    /// Where the cluster was found. Empty until it has been looked for.
     pub endpoints: Vec<String>,
     /// What the search has found to report.
     pub notes: Vec<Finding>,
