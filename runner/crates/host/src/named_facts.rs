@@ -3,21 +3,28 @@
 use runner_core::change::{Change, ChangeContext, Participant};
 use serde_json::{Value, json};
 
-/// Returns the fact that rules know as `change.NAME`, or `None` if there is no such fact. An absent fact is null.
-pub(crate) fn find_fact(name: &str, change: &Change, context: &ChangeContext) -> Option<Value> {
-    Some(match name {
-        "operation" => json!(change.operation),
-        "run" => json!(change.run),
-        "initiator" => json!(change.initiator),
-        "author" => json!(context.author),
-        "labels" => json!(change.labels),
-        "joining" => json!(change.joining.as_ref().map(describe_participant)),
-        "leaving" => json!(change.leaving.as_ref().map(describe_participant)),
-        "leavingIsLost" => json!(change.leaving_is_lost),
-        "votersAfter" => change.voters_after.iter().map(describe_participant).collect(),
-        "overrideReason" => json!(change.override_reason),
-        _ => return None,
-    })
+type ReadFact = fn(&Change, &ChangeContext) -> Value;
+
+const FACTS: &[(&str, ReadFact)] = &[
+    ("author", |_, context| json!(context.author)),
+    ("initiator", |change, _| json!(change.initiator)),
+    ("joining", |change, _| json!(change.joining.as_ref().map(describe_participant))),
+    ("labels", |change, _| json!(change.labels)),
+    ("leaving", |change, _| json!(change.leaving.as_ref().map(describe_participant))),
+    ("leavingIsLost", |change, _| json!(change.leaving_is_lost)),
+    ("operation", |change, _| json!(change.operation)),
+    ("overrideReason", |change, _| json!(change.override_reason)),
+    ("run", |change, _| json!(change.run)),
+    ("votersAfter", |change, _| change.voters_after.iter().map(describe_participant).collect()),
+];
+
+/// Returns the fact that rules know as `change.NAME`, or says which names there are. An absent fact is null.
+pub(crate) fn read_fact(name: &str, change: &Change, context: &ChangeContext) -> Result<Value, String> {
+    let Some((_, read)) = FACTS.iter().find(|(known, _)| *known == name) else {
+        let names: Vec<&str> = FACTS.iter().map(|(known, _)| *known).collect();
+        return Err(format!("there is no fact `{name}`, only {}", names.join(", ")));
+    };
+    Ok(read(change, context))
 }
 
 /// Leaves out the id of a member that has not been added, as rules expect.

@@ -7,7 +7,7 @@ use runner_core::requirement::PolicyId;
 use runner_core::summary::Author;
 
 use crate::bindings::runner::plugin::change as wit;
-use crate::named_facts::find_fact;
+use crate::named_facts::read_fact;
 use crate::state::{Ctx, millis};
 
 type Result<T> = wasmtime::Result<T>;
@@ -152,9 +152,9 @@ impl wit::Host for Ctx {
         let Some(change) = &self.subject.change else {
             return self.text("this call is about no change of the members".to_owned()).map(Err);
         };
-        match find_fact(&name, change, &self.subject.context) {
-            Some(fact) => self.text(fact.to_string()).map(Ok),
-            None => self.text(format!("this runner has no fact `{name}`")).map(Err),
+        match read_fact(&name, change, &self.subject.context) {
+            Ok(fact) => self.text(fact.to_string()).map(Ok),
+            Err(why) => self.text(why).map(Err),
         }
     }
 }

@@ -56,7 +56,7 @@ expect:
     - 'unmeasured: the member does not answer'
     - metric 3 absent absent
     - fact true
-    - 'unknown: this runner has no fact `colour`'
+    - 'unknown: there is no fact `colour`, only author, '
 ---
 name: an unreadable history and an unknown metric are errors
 change:
