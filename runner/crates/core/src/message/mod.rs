@@ -20,8 +20,18 @@ mod verb;
 
 /// Text with commands in it. [`message!`](crate::message!) makes one from a format string.
 ///
+/// ```
+/// use runner_core::message::{Renderer, testing::WithoutFlags};
+///
+/// let message = runner_core::message!("undo it with {}", runner_core::runner!(Rollback));
+/// assert_eq!(format!("{}", WithoutFlags.render(&message)), "undo it with `runner rollback`");
+/// ```
+///
+/// The same message cannot be printed without a renderer:
+///
 /// ```compile_fail
-/// println!("{}", runner_core::message!("undo it with {}", runner_core::runner!(Rollback)));
+/// let message = runner_core::message!("undo it with {}", runner_core::runner!(Rollback));
+/// println!("{}", message);
 /// ```
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Message {
