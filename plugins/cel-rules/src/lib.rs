@@ -3,6 +3,7 @@
 use cel::Value;
 use rule_facts::Facts;
 use runner_plugin::change;
+use runner_plugin::description::{Describe, Description};
 use runner_plugin::prelude::*;
 use serde::Deserialize;
 
@@ -12,6 +13,7 @@ use scope::{Scope, Unjudged};
 
 mod check;
 mod definition;
+mod description;
 mod functions;
 mod language;
 mod request;
@@ -179,7 +181,13 @@ impl Rule<'_> {
     }
 }
 
-runner_plugin::export!(Cel: HealthCheck, Promotion);
+impl Describe for Cel {
+    fn describe(&self) -> Result<Description> {
+        Ok(description::describe(self))
+    }
+}
+
+runner_plugin::export!(Cel: HealthCheck, Promotion, Describe);
 runner_plugin::optional!(http: "requests", secrets: "requests.bearerSecret", kubernetes: "objects");
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+use runner_plugin::description::{Describe, Description, Removals};
 use runner_plugin::prelude::*;
 use runner_plugin::probes::{self, Certificate};
 use serde::Deserialize;
@@ -170,7 +171,13 @@ fn listed(names: &[String]) -> String {
     if names.is_empty() { "nobody".to_owned() } else { names.join(", ") }
 }
 
-runner_plugin::export!(CertificateCheck: HealthCheck);
+impl Describe for CertificateCheck {
+    fn describe(&self) -> Result<Description> {
+        Ok(Description { removals: Some(Removals::Skipped), ..Description::default() })
+    }
+}
+
+runner_plugin::export!(CertificateCheck: HealthCheck, Describe);
 
 #[cfg(test)]
 mod tests;

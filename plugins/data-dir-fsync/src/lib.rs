@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+use runner_plugin::description::{DefaultValue, Describe, Description, Removals};
 use runner_plugin::prelude::*;
 use runner_plugin::probes::{self, Latency};
 use serde::Deserialize;
@@ -81,7 +82,19 @@ fn ms(us: u32) -> String {
     format!("{}.{} ms", us / 1000, us % 1000 / 100)
 }
 
-runner_plugin::export!(DataDirFsync: HealthCheck);
+impl Describe for DataDirFsync {
+    fn describe(&self) -> Result<Description> {
+        Ok(Description {
+            removals: Some(Removals::Skipped),
+            // The new member keeps the disk busy after the first call.
+            checks_once: true,
+            defaults: [("directory", DefaultValue::DataDir)].into(),
+            ..Description::default()
+        })
+    }
+}
+
+runner_plugin::export!(DataDirFsync: HealthCheck, Describe);
 
 #[cfg(test)]
 mod tests {

@@ -11,6 +11,7 @@ use self::change::{ChangeFacts, FactValue};
 
 mod change;
 pub mod comparison;
+pub mod description;
 pub mod history;
 pub mod metrics;
 pub mod patterns;

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+use runner_plugin::description::{Describe, Description, Removals};
 use runner_plugin::prelude::*;
 use serde::Deserialize;
 
@@ -136,7 +137,13 @@ fn millis(seconds: u32) -> u64 {
     u64::from(seconds) * 1000
 }
 
-runner_plugin::export!(LeaderStability: HealthCheck, Promotion);
+impl Describe for LeaderStability {
+    fn describe(&self) -> Result<Description> {
+        Ok(Description { removals: Some(Removals::WithoutLeavingMember), ..Description::default() })
+    }
+}
+
+runner_plugin::export!(LeaderStability: HealthCheck, Promotion, Describe);
 
 #[cfg(test)]
 mod tests {

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 use jiff::Timestamp;
+use runner_plugin::description::{Describe, Description, Removals};
 use runner_plugin::prelude::*;
 use serde::Deserialize;
 
@@ -77,7 +78,13 @@ fn listed(problems: &[Problem]) -> String {
     format!("bad settings: {}", texts.join("; "))
 }
 
-runner_plugin::export!(MaintenanceWindow: HealthCheck);
+impl Describe for MaintenanceWindow {
+    fn describe(&self) -> Result<Description> {
+        Ok(Description { removals: Some(Removals::WithoutLeavingMember), ..Description::default() })
+    }
+}
+
+runner_plugin::export!(MaintenanceWindow: HealthCheck, Describe);
 
 #[cfg(test)]
 mod tests;

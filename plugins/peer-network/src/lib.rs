@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+use runner_plugin::description::{Describe, Description, Removals};
 use runner_plugin::prelude::*;
 use runner_plugin::probes::{self, Latency};
 use serde::Deserialize;
@@ -173,7 +174,13 @@ fn told(latency: Latency) -> String {
     format!("median {}, p99 {}", ms(median_us), ms(p99_us))
 }
 
-runner_plugin::export!(PeerNetwork: HealthCheck);
+impl Describe for PeerNetwork {
+    fn describe(&self) -> Result<Description> {
+        Ok(Description { removals: Some(Removals::Skipped), ..Description::default() })
+    }
+}
+
+runner_plugin::export!(PeerNetwork: HealthCheck, Describe);
 
 #[cfg(test)]
 mod tests {

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use rule_facts::Facts;
 use runner_plugin::change;
+use runner_plugin::description::{Describe, Description};
 use runner_plugin::prelude::*;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -13,6 +14,7 @@ use policy::Policy;
 use rules::RuleKind;
 
 mod check;
+mod description;
 mod functions;
 mod history;
 mod metrics;
@@ -140,12 +142,21 @@ impl Promotion for Rego {
 }
 
 impl Rego {
+    fn load(&self) -> Result<Policy<'_>> {
+        Policy::load(self).map_err(|problem| Error::new(format!("{}: {}", problem.path, problem.message)))
+    }
+
     fn prepare(&self, facts: &Facts) -> Result<Policy<'_>> {
-        let mut policy =
-            Policy::load(self).map_err(|problem| Error::new(format!("{}: {}", problem.path, problem.message)))?;
+        let mut policy = self.load()?;
         policy.set_input(facts)?;
         Ok(policy)
     }
 }
 
-runner_plugin::export!(Rego: HealthCheck, Promotion);
+impl Describe for Rego {
+    fn describe(&self) -> Result<Description> {
+        Ok(self.load()?.describe())
+    }
+}
+
+runner_plugin::export!(Rego: HealthCheck, Promotion, Describe);

@@ -7,12 +7,13 @@ use jiff::Timestamp;
 use regorus::Engine;
 use regorus::unstable::{Ref, Rule};
 use rule_facts::Facts;
+use runner_plugin::description::Description;
 use runner_plugin::prelude::*;
 use serde_json::Value;
 
 use crate::objection::Objection;
 use crate::rules::{RuleKind, Rules, has_promotion_prefix};
-use crate::{Rego, RegoVersion, check, functions, history, metrics, negations, syntax};
+use crate::{Rego, RegoVersion, check, description, functions, history, metrics, negations, syntax};
 
 /// They exist only with `regorus.patch`, so a build without the patch fails. `cargo xtask builtins` applies it.
 const HOOKS: regorus::Hooks = regorus::Hooks {
@@ -130,6 +131,11 @@ impl<'a> Policy<'a> {
         let asked = self.rules.iter().map(|rule| rule[0].as_str()).collect();
         let findings = check::examine(self.engine.get_modules(), &self.package, &asked, &self.settings.data);
         findings.describe().iter().map(|(prefix, found)| mark(prefix, locate("modules", found))).collect()
+    }
+
+    pub(crate) fn describe(&mut self) -> Description {
+        let kinds: Vec<RuleKind> = self.rules.iter().filter_map(|parts| RuleKind::of(&parts[0])).collect();
+        description::describe(self.engine.get_modules(), &kinds)
     }
 
     pub(crate) fn set_input(&mut self, facts: &Facts) -> Result<()> {

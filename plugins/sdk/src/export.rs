@@ -4,9 +4,10 @@
 /// `export!(Gate: HealthCheck, Promotion)`.
 ///
 /// Call it once, at the crate's root, with the plugin's type and the traits of its roles ([`HealthCheck`],
-/// [`Promotion`], [`Notifier`]). The component exports these roles and `configuration`, and nothing else. On targets
-/// other than WebAssembly the macro only checks that the type implements the traits.
+/// [`Promotion`], [`Notifier`]). Add [`Describe`] if the plugin implements it. The component exports these and
+/// `configuration`, and nothing else. On targets other than WebAssembly the macro only checks that the type implements the traits.
 ///
+/// [`Describe`]: crate::Describe
 /// [`HealthCheck`]: crate::HealthCheck
 /// [`Promotion`]: crate::Promotion
 /// [`Notifier`]: crate::Notifier
@@ -61,6 +62,9 @@ macro_rules! __export_role {
     };
     (Promotion) => {
         $crate::guest::promotion::export!(Exported with_types_in $crate::guest::promotion);
+    };
+    (Describe) => {
+        $crate::guest::description::export!(Exported with_types_in $crate::guest::description);
     };
     (Notifier) => {
         $crate::guest::notifier::export!(Exported with_types_in $crate::guest::notifier);

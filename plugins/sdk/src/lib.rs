@@ -81,6 +81,7 @@
 //! A plugin has no files, and no network except what the contract offers. [`random`] needs no grant. [`clock::now`] is the time of
 //! the call. `SystemTime::now()` starts at the same time on `wasm32-wasip2`, and panics on `wasm32-unknown-unknown`.
 
+pub use description::Describe;
 pub use error::{Error, Result};
 pub use facts::{Cluster, Member, Newcomer, Role, Sample, Samples};
 pub use failure::{Failure, FailureKind};
@@ -89,6 +90,7 @@ pub use verdict::{Event, Finding, Problem, Severity, Verdict};
 
 pub mod change;
 pub mod clock;
+pub mod description;
 pub mod etcd;
 pub mod events;
 #[cfg(not(target_family = "wasm"))]

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+use runner_plugin::description::{Describe, Description, Removals};
 use runner_plugin::prelude::*;
 use runner_plugin::probes::{self, ClockOffset};
 use serde::Deserialize;
@@ -134,7 +135,13 @@ fn told(ClockOffset { earliest_ms, latest_ms }: ClockOffset) -> String {
     }
 }
 
-runner_plugin::export!(TimeOffset: HealthCheck);
+impl Describe for TimeOffset {
+    fn describe(&self) -> Result<Description> {
+        Ok(Description { removals: Some(Removals::Skipped), ..Description::default() })
+    }
+}
+
+runner_plugin::export!(TimeOffset: HealthCheck, Describe);
 
 #[cfg(test)]
 mod tests {

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+use runner_plugin::description::{Describe, Description, Removals};
 use runner_plugin::prelude::*;
 use serde::Deserialize;
 
@@ -122,7 +123,13 @@ fn unknown(name: &str, why: String) -> Finding {
     Finding::warning("version-unknown", format!("the etcd version of {name} is unknown: {why}"))
 }
 
-runner_plugin::export!(VersionWindow: HealthCheck);
+impl Describe for VersionWindow {
+    fn describe(&self) -> Result<Description> {
+        Ok(Description { removals: Some(Removals::WithoutLeavingMember), ..Description::default() })
+    }
+}
+
+runner_plugin::export!(VersionWindow: HealthCheck, Describe);
 
 #[cfg(test)]
 mod tests {

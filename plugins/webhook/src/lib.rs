@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+use runner_plugin::description::{Describe, Description};
 use runner_plugin::prelude::*;
 use runner_plugin::{change, http, secrets};
 use serde::Deserialize;
@@ -211,7 +212,14 @@ fn locate(url: &str, path: &str) -> String {
     format!("{}{path}{query}", server.strip_suffix(pagerduty::ALERT_PATH).unwrap_or(server))
 }
 
-runner_plugin::export!(Webhook: Notifier);
+impl Describe for Webhook {
+    fn describe(&self) -> Result<Description> {
+        // Alertmanager forgets its alerts when it restarts.
+        Ok(Description { repeats_alerts: self.format == Format::Alertmanager, ..Description::default() })
+    }
+}
+
+runner_plugin::export!(Webhook: Notifier, Describe);
 
 #[cfg(test)]
 mod tests;

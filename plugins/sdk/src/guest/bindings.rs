@@ -28,6 +28,15 @@ pub mod configuration {
     });
 }
 
+pub mod description {
+    wit_bindgen::generate!({
+        path: ["../../wit", "wit"],
+        world: "runner:sdk/description",
+        pub_export_macro: true,
+        default_bindings_module: "runner_plugin::guest::description",
+    });
+}
+
 pub mod health_check {
     wit_bindgen::generate!({
         path: ["../../wit", "wit"],

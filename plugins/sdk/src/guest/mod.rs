@@ -4,12 +4,14 @@
 use std::marker::PhantomData;
 use std::sync::Once;
 
-pub use bindings::{configuration, health_check, notifier, promotion};
+pub use bindings::{configuration, description, health_check, notifier, promotion};
 
+use crate::description::Describe;
 use crate::log::Level;
 use crate::{Cluster, HealthCheck, Member, Newcomer, Notifier, Plugin, Promotion, Samples, Verdict, log as logging};
 use bindings::facts::runner::plugin as host;
 use configuration::exports::runner::plugin::configuration as wit_configuration;
+use description::exports::runner::plugin::description as wit_description;
 use health_check::exports::runner::plugin::health_check as wit_check;
 use notifier::exports::runner::plugin::notifier as wit_notifier;
 use promotion::exports::runner::plugin::promotion as wit_promotion;
@@ -46,6 +48,14 @@ impl<P: Plugin> wit_configuration::Guest for Exported<P> {
         log_panics();
         let problems = crate::settings::problems::<P>(&settings).into_iter();
         problems.map(|p| wit_configuration::Problem { path: p.path, message: p.message }).collect()
+    }
+}
+
+impl<P: Describe> wit_description::Guest for Exported<P> {
+    fn describe(settings: String) -> Result<String, String> {
+        log_panics();
+        let description = crate::settings::plugin::<P>(&settings).and_then(|plugin| plugin.describe());
+        serde_json::to_string(&description.map_err(|e| e.to_string())?).map_err(|e| e.to_string())
     }
 }
 

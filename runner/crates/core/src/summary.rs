@@ -60,8 +60,6 @@ pub struct PolicySummary {
     pub standing_policy: Option<StandingPolicy>,
     /// Whether the node has no standing policy. False for a cluster of a list, to which none would apply.
     pub lacks_standing_policy: bool,
-    /// Whether a notifier needs an alert again and again for as long as it fires.
-    pub repeats_alerts: bool,
 }
 
 /// When a policy calls one plugin, and with which metrics.

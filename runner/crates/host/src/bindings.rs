@@ -17,6 +17,7 @@ wasmtime::component::bindgen!({
             include runner:plugin/health-check-plugin@0.1.5;
             include runner:plugin/promotion-plugin@0.1.5;
             include runner:plugin/notifier-plugin@0.1.5;
+            export runner:plugin/description@0.1.5;
             import runner:plugin/random@0.1.5;
             import runner:plugin/http@0.1.5;
             import runner:plugin/kubernetes@0.1.5;

@@ -63,11 +63,6 @@ impl Builtin {
         name_in(path).is_some()
     }
 
-    /// Whether it measures the node on which it runs, which only matters for a node that joins.
-    pub fn is_about_newcomer(&self) -> bool {
-        matches!(self.name, "certificate-check" | "data-dir-fsync" | "peer-network" | "time-offset")
-    }
-
     /// Returns `builtin:NAME`.
     pub fn source(&self) -> String {
         format!("{}{}", Source::BUILTIN_PREFIX, self.name)

@@ -11,6 +11,7 @@ use tokio::time::{Instant, timeout};
 use wasmtime::component::{Instance, InstancePre};
 use wasmtime::{Store, UpdateDeadline};
 
+use super::config::PluginConfig;
 use super::cpu::{CpuMeter, Metered};
 use super::engine::Engine;
 use super::limits::{Hit, Limits};
@@ -79,6 +80,17 @@ pub(super) struct Trace {
 }
 
 impl Callee {
+    /// Takes over the settings and the grants, after runner has filled in defaults.
+    pub(super) fn reconfigure(&mut self, config: &PluginConfig) {
+        if config.settings.is_object() {
+            self.settings = config.settings.to_string().into();
+        }
+        self.permission = Permission::Granted(Arc::new(config.grants.clone()));
+        let identity = Arc::make_mut(&mut self.identity);
+        identity.settings = Arc::clone(&self.settings);
+        identity.grants = config.grants.clone();
+    }
+
     /// Makes a fresh instance and lets `work` call it. Whatever the guest does, this returns within the wall-clock
     /// limit (plus one tick of the epoch), and nothing of the guest is left afterwards. Dropping the future ends the
     /// call. If more calls are running than the pool has room for, which no run does, this first waits for the others.

@@ -7,8 +7,9 @@ use std::sync::{Arc, OnceLock};
 use parking_lot::Mutex;
 
 use super::cache::Cache;
+use super::config::PluginConfig;
 use super::engine::Engine;
-use super::load::{self, Compiled, PluginConfig};
+use super::load::{self, Compiled};
 use super::load_error::LoadError;
 use super::source::{self, Bytes, Embedded};
 

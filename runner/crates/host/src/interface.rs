@@ -19,6 +19,8 @@ pub(super) struct ComponentInterface {
     pub(super) roles: Vec<Role>,
     /// Whether it checks its settings.
     pub(super) configuration: bool,
+    /// Whether it describes itself.
+    pub(super) description: bool,
     /// The names of everything that it imports.
     pub(super) imports: Vec<String>,
     /// The names of everything that it exports.
@@ -59,6 +61,7 @@ impl ComponentInterface {
         Self {
             roles: Role::ALL.into_iter().filter(|role| has(role.name())).collect(),
             configuration: has("configuration"),
+            description: has("description"),
             contract: ours(&imports).iter().chain(&exported).map(|(_, version)| *version).max(),
             wasi: imports.iter().any(|name| name.starts_with("wasi:")),
             imports,

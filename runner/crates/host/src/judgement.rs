@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use runner_config::capabilities::HostResponse;
-use runner_core::change::{Change, ChangeKind};
+use runner_core::change::{Change, ChangeKind, Triggers};
 use runner_core::cluster::{MemberId, View};
 use runner_core::code::Code;
 use runner_core::event::Event;
@@ -15,8 +15,10 @@ use runner_core::terms::Severity;
 
 use super::bindings::exports::runner::plugin::{health_check, promotion};
 use super::call::Called;
+use super::description::Removals;
 use super::load::Plugin;
 use super::record::{Exchange, Question};
+use super::role::Role;
 use super::roles::{health_check_role, promotion_role};
 use super::state::Subject;
 
@@ -26,17 +28,13 @@ const METRIC_INTERVAL: Duration = Duration::from_secs(1);
 /// What a policy's entry says about its plugin's answers.
 #[derive(Clone, Debug, Default)]
 pub struct EntryTerms {
-    pub(crate) in_removal: InRemoval,
+    /// Whether the plugin may judge removals although the entry has no `operations`. Its author may have thought only of joins.
+    pub is_guard: bool,
     /// The metrics that the entry names.
     pub metrics: MetricQueries,
 }
 
 impl EntryTerms {
-    /// Returns the terms of an entry that names these metrics.
-    pub fn new(metrics: MetricQueries) -> Self {
-        Self { metrics, ..Self::default() }
-    }
-
     /// Says what these readings lack of the numbers that the entry asks for.
     fn find_gap(&self, read: &[(String, Measurement)]) -> Option<String> {
         read.iter().find_map(|(name, measured)| {
@@ -51,18 +49,27 @@ impl EntryTerms {
     }
 }
 
-/// How a health check is asked about a removal.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum InRemoval {
-    #[default]
-    AsUsual,
-    /// What is wrong with the member that leaves is no reason to keep it.
-    WithoutLeavingMember,
-    /// The plugin is skipped if it fails only because no member joins.
-    MayLackNewcomer,
-}
-
 impl Plugin {
+    /// Returns a note if the entry lets the health check judge this removal, and the plugin says that it does not.
+    pub(super) fn explain_skipped_removal(&self, triggers: &Triggers, operation: ChangeKind) -> Option<Finding> {
+        if operation != ChangeKind::Remove || self.exports.health_check.is_none() {
+            return None;
+        }
+        let has_promotion_rules = self.exports.promotion.is_some() && !self.description.is_idle(Role::Promotion);
+        let has_checks = !self.description.is_idle(Role::HealthCheck);
+        if !has_checks && !has_promotion_rules {
+            return None;
+        }
+        let (severity, why) = if triggers.is_asked_about(operation) && !has_checks {
+            (Severity::Warning, "it judges only a promotion")
+        } else if triggers.guards_working_voters && !self.description.narrow(triggers).guards_working_voters {
+            (Severity::Info, "it judges only a member that joins")
+        } else {
+            return None;
+        };
+        Some(Finding::new(severity, Code::NotJudged, format!("{} is not asked about this change: {why}", self.callee.name)))
+    }
+
     /// Asks the health check.
     pub(super) async fn check(
         &self,
@@ -71,15 +78,15 @@ impl Plugin {
         mut view: Arc<View>,
         newcomer: Arc<Newcomer>,
     ) -> Called<Vec<PluginFinding>> {
-        let removal = subject.change.clone().filter(|change| change.operation == ChangeKind::Remove);
+        let removal = subject.change.clone().filter(|change| self.terms.is_guard && change.operation == ChangeKind::Remove);
         let leaving = removal.as_ref().and_then(|change| change.leaving.as_ref()?.id);
-        if let (InRemoval::WithoutLeavingMember, Some(id)) = (self.terms.in_removal, leaving) {
+        if let (Some(Removals::WithoutLeavingMember), Some(id)) = (self.description.removals, leaving) {
             view = Arc::new(leave_out(&view, id));
         }
         let mut called = self.call_check(role.clone(), subject.clone(), view.clone(), newcomer).await;
 
-        // The plugin itself shows what it lacks: it is asked once more, with the member that leaves as the newcomer.
-        if let (InRemoval::MayLackNewcomer, Some(change), Err(fault)) = (self.terms.in_removal, removal, &called.result)
+        // A plugin that does not say how it judges removals is asked once more, with the member that leaves as the newcomer.
+        if let (None, Some(change), Err(fault)) = (self.description.removals, removal, &called.result)
             && matches!(fault.kind, FaultKind::Error | FaultKind::Trap)
             && !called.trace.asked.iter().any(may_pass_next_time)
             && let Some(newcomer) = leaving.and_then(|id| describe_as_newcomer(&view, id))

@@ -1,7 +1,7 @@
 //! Loads a plugin from a file: reads it, compiles it (or takes compiled code from the cache), links it, instantiates it
 //! once, and lets it check its settings.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use runner_core::code::Code;
@@ -13,12 +13,13 @@ use super::bindings::exports::runner::plugin::configuration;
 use super::cache::Cache;
 use super::call::Callee;
 use super::components::Components;
+use super::config::PluginConfig;
 use super::credentials::Found;
+use super::description::Description;
 use super::engine::Engine;
 use super::interface::ComponentInterface;
 use super::interface_name::Granted;
 use super::judgement::EntryTerms;
-use super::limits::Limits;
 use super::link::{self, Linked};
 use super::load_error::LoadError;
 use super::loading::Loading;
@@ -26,48 +27,21 @@ use super::record::{Identity, Question};
 use super::redact::Redactor;
 use super::requests::Permission;
 use super::role::Role;
+use super::roles::description_role;
 use super::roles::{Exports, configuration_role};
-use super::source::{self, Bytes, Embedded, PluginSource};
+use super::source::{self, Bytes, PluginSource};
 use super::state::Subject;
 use super::text::MAX_TEXT;
 use super::zones::{self, Zones};
 use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
-use runner_config::grants::{Capability, Grants};
+use runner_config::grants::Capability;
 use runner_core::Problem;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::text::one_line;
 
 use super::setting_problem::SettingProblem;
-use super::{metric_uses, mistakes, wasi};
+use super::{mistakes, wasi};
 use runner_core::pipeline::{FailurePolicy, FaultKind, Finding, Mode, Waiver};
-
-/// The configuration of one plugin.
-#[derive(Clone, Debug)]
-pub struct PluginConfig {
-    /// The path of the component, a `.wasm` file. For an embedded component, the name that recordings give it.
-    pub path: PathBuf,
-    /// The component itself, if it is built into the program. No file is read then.
-    pub embedded: Option<Embedded>,
-    /// Its name in messages, unique among the plugins of a run.
-    pub name: String,
-    /// Its settings, a JSON object. `null` stands for an empty object.
-    pub settings: Value,
-    /// What happens to the join if the plugin fails to answer. `None` stands for the role's default: health checks and
-    /// promotion criteria fail the join, notifiers do not.
-    pub failure_policy: Option<FailurePolicy>,
-    /// The limits of one call.
-    pub limits: Limits,
-    /// The capabilities that it may import, beyond the facts.
-    pub grants: Grants,
-    /// The digest that the component must have, `sha256:…`. `None` accepts any component.
-    pub digest: Option<String>,
-    /// Whether its answers are enforced or only reported.
-    pub mode: Mode,
-    /// Accepted findings of the plugin, which do not refuse the join.
-    pub waivers: Arc<[Waiver]>,
-    /// What its entry in the policy says about its answers.
-    pub terms: EntryTerms,
-}
 
 /// A loaded plugin, ready to be asked.
 pub(super) struct Plugin {
@@ -79,6 +53,9 @@ pub(super) struct Plugin {
     pub(super) terms: EntryTerms,
     /// What is wrong with its rules, although it has loaded.
     pub(super) mistake: Option<Problem>,
+    pub(super) description: Description,
+    /// A warning that it may measure the wrong disk.
+    pub(super) disk_note: Option<Finding>,
 }
 
 /// A compiled component, and what is known about it.
@@ -93,26 +70,6 @@ pub(super) struct Compiled {
     pub(super) not_kept: Option<String>,
     /// Why its cached code was not used, if it was not trusted.
     pub(super) mistrusted: Option<String>,
-}
-
-impl PluginConfig {
-    /// Returns the configuration of this plugin without settings, with the default limits.
-    pub fn new(source: PluginSource) -> Self {
-        let name = source.name();
-        Self {
-            path: source.path,
-            embedded: None,
-            name,
-            settings: Value::Null,
-            failure_policy: None,
-            limits: Limits::default(),
-            grants: Grants::default(),
-            digest: None,
-            mode: Mode::Enforce,
-            waivers: Arc::new([]),
-            terms: EntryTerms::default(),
-        }
-    }
 }
 
 impl Plugin {
@@ -229,6 +186,8 @@ pub(super) async fn link_and_instantiate(
         waivers: config.waivers.clone(),
         terms: config.terms.clone(),
         mistake: None,
+        description: Description::default(),
+        disk_note: None,
     };
     check_types(&plugin).await?;
     plugin.callee.provider = provider.clone();
@@ -238,11 +197,11 @@ pub(super) async fn link_and_instantiate(
 /// Loads one plugin and reports it. Returns `None` if it would have to be compiled, and may not be.
 pub(super) async fn load(
     components: Arc<Components>,
-    config: PluginConfig,
-    Loading { provider, sink, recorder, without_policy, grant_hint, now, .. }: Loading,
+    mut config: PluginConfig,
+    Loading { provider, sink, recorder, without_policy, grant_hint, now, log_dir, .. }: Loading,
 ) -> Result<Option<Plugin>, Problem> {
     // An upgrade of runner replaces its built-in plugins, and must not stop the policies that have pinned them.
-    let earlier_pin = config.find_earlier_pin();
+    let earlier_pin = config.find_earlier_pin().map(str::to_owned);
     let compiling = tokio::task::spawn_blocking({
         let (components, config, sink) = (Arc::clone(&components), config.clone(), sink.clone());
         let pinned = if earlier_pin.is_some() { None } else { config.digest.clone() };
@@ -252,10 +211,11 @@ pub(super) async fn load(
         }
     });
     let Components { engine, cache, .. } = &*components;
+    let (name, path) = (config.name.clone(), config.path.clone());
     let refuse = |error: LoadError| match &grant_hint {
-        Some(hint) if error.lacks_grant() => Problem { hints: vec![hint.clone()], ..error.of(&config.name) },
-        _ if without_policy.contains(&config.name) => error.of_flag(&config.name, &config.path),
-        _ => error.of(&config.name),
+        Some(hint) if error.lacks_grant() => Problem { hints: vec![hint.clone()], ..error.of(&name) },
+        _ if without_policy.contains(&name) => error.of_flag(&name, &path),
+        _ => error.of(&name),
     };
     let compiled = compiling.await.map_err(|e| refuse(LoadError::Internal(e.to_string())))?.map_err(refuse)?;
     let prepare = async || {
@@ -267,7 +227,6 @@ pub(super) async fn load(
         link_and_instantiate(engine, &compiled, &config, Granted::These(&config.grants), &provider, &sink)
             .await
             .map_err(refuse)?;
-    plugin.callee.recorder = recorder;
     plugin.callee.now = now;
     for (name, secret) in prepare().await? {
         plugin.callee.redactor.learn(&name, &secret);
@@ -276,18 +235,29 @@ pub(super) async fn load(
     let mut in_settings = Found::in_settings(&config.settings);
     in_settings.0.retain(|value| !config.grants.secrets.contains_key(value));
     plugin.callee.redactor.learn_credentials(in_settings, false);
+
+    let described = describe(&plugin).await;
+    if let Ok(description) = &described {
+        description.fill_defaults(&mut config, log_dir.as_deref());
+        plugin.callee.reconfigure(&config);
+    }
+    plugin.callee.recorder = recorder;
     let mut problems = match plugin.exports.configuration.clone() {
         Some(configuration) => check_settings(&plugin.callee, configuration).await.map_err(refuse)?,
         None => Vec::new(),
     };
-    problems.extend(metric_uses::list_problems(&config));
+    // Wrong settings are the likelier cause of a failed description, so they are reported first.
+    plugin.description = described.map_err(refuse)?;
+    plugin.description.complete(&compiled.interface);
+    plugin.disk_note = plugin.description.find_disk_note(&config, log_dir.as_deref());
+    problems.extend(plugin.description.list_metric_problems(&config.terms.metrics));
     problems.extend(mistakes::find_secrets_grant(&config.grants));
     for doubt in problems.iter().filter(|problem| problem.is_doubt()) {
         sink.emit(Event::now(doubt.describe_doubt(&config.name).to_event()));
     }
     plugin.mistake = mistakes::describe_mistakes(&config.name, &problems);
     if let Some(pinned) = earlier_pin {
-        sink.emit(Event::now(describe_earlier_pin(&config.name, pinned)));
+        sink.emit(Event::now(describe_earlier_pin(&config.name, &pinned)));
     }
     let not_kept = compiled.not_kept.as_ref().or(cache.as_ref().err());
     sink.emit(Event::now(EventKind::PluginLoaded {
@@ -345,6 +315,12 @@ fn describe_earlier_pin(plugin: &str, pinned: &str) -> EventKind<Message> {
         format!("{plugin} is pinned to {pinned}, which an earlier runner had built in; this runner uses its own version");
     let remedy = "remove the `digest` of the built-in plugin when you next change the policy or the profile";
     Finding::warning(Code::BuiltinUpgraded, message).with_remedy(remedy).to_event()
+}
+
+async fn describe(plugin: &Plugin) -> Result<Description, LoadError> {
+    let Some(indices) = plugin.exports.description.clone() else { return Ok(Description::default()) };
+    let called = plugin.callee.call(Subject::default(), |guest| Box::pin(description_role::describe(guest, indices)));
+    called.await.result.map_err(LoadError::NotDescribed)
 }
 
 /// Returns the problems with which the plugin is loaded all the same: an upgrade that finds more must not block a repair.

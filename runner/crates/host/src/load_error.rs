@@ -56,6 +56,8 @@ pub(super) enum LoadError {
     DoesNotStart(PluginFault),
     #[error("could not check its settings: it {}", .0.message)]
     SettingsNotChecked(PluginFault),
+    #[error("could not describe itself: {}", .0.message)]
+    NotDescribed(PluginFault),
     #[error("refuses its settings: {}", problems(.0))]
     BadSettings(Vec<SettingProblem>),
     #[error("has settings that are not a JSON object")]
@@ -129,7 +131,7 @@ impl LoadError {
                 one("give this node what the grant names, as the other nodes have it; or correct the grant")
             }
             Self::WrongShape(_) => one("build it against an unchanged wit/plugin.wit"),
-            Self::DoesNotStart(fault) | Self::SettingsNotChecked(fault) => {
+            Self::DoesNotStart(fault) | Self::SettingsNotChecked(fault) | Self::NotDescribed(fault) => {
                 fault.log.iter().map(|line| message!("it logged: {line}")).collect()
             }
             Self::BadSettings(_) => one("correct the plugin's settings"),

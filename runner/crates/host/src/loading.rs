@@ -16,8 +16,9 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::cache::Cache;
 use super::components::Components;
+use super::config::PluginConfig;
 use super::engine::Engine;
-use super::load::{self, Plugin, PluginConfig, default_failure_policy};
+use super::load::{self, Plugin, default_failure_policy};
 use super::load_error::{self, LoadError};
 use super::record::Recorder;
 use super::role::Role;
@@ -45,6 +46,8 @@ pub struct Loading {
     pub grant_hint: Option<Message>,
     /// The time that the plugins see, or `None` for the time of each call.
     pub now: Option<Timestamp>,
+    /// Where the member that joins will sync its log, if that is on this machine.
+    pub log_dir: Option<PathBuf>,
 }
 
 /// The plugins, each in the order of the configuration.
@@ -81,6 +84,7 @@ impl Loading {
             without_policy: Arc::default(),
             grant_hint: None,
             now: None,
+            log_dir: None,
         }
     }
 

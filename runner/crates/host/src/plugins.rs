@@ -12,8 +12,9 @@ use parking_lot::Mutex;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::call::{Called, Trace};
-use super::habits::Habits;
-use super::load::{Plugin, PluginConfig};
+use super::config::PluginConfig;
+use super::description::Description;
+use super::load::Plugin;
 use super::loading::{Loaded, Loading};
 use super::record::{Question, ToldEvent};
 use super::role::Role;
@@ -40,11 +41,10 @@ pub struct Plugins {
     entries: BTreeMap<String, PluginEntry>,
     /// What the notifiers know from earlier runs.
     told: Arc<Told>,
-    habits: BTreeMap<String, Habits>,
     history: Mutex<History>,
 }
 
-/// What the plugins were asked and told in this run, as far as their habits need it.
+/// What the plugins were asked and told in this run, as far as their descriptions need it.
 #[derive(Default)]
 struct History {
     /// The modes whose health checks were asked.
@@ -62,9 +62,8 @@ impl Plugins {
     ///
     /// Panics outside of a tokio runtime.
     pub fn load(configs: Vec<PluginConfig>, loading: Loading) -> Self {
-        let habits = configs.iter().map(|config| (config.name.clone(), Habits::of(config))).collect();
         let loaded = loading.start(configs).boxed().shared();
-        Self { loaded, entries: BTreeMap::new(), told: Arc::default(), habits, history: Mutex::default() }
+        Self { loaded, entries: BTreeMap::new(), told: Arc::default(), history: Mutex::default() }
     }
 
     /// Returns the same plugins, called as these entries say. A notifier is not called again with news that is in `told`.
@@ -90,20 +89,37 @@ impl Plugins {
         let Loaded { usable, failed, .. } = self.loaded.clone().await;
         let mut readiness = Readiness::default();
         for plugin in failed.iter() {
-            let has_say = self.has_say(&plugin.name, plugin.mode, change, |role| plugin.may_have(role));
+            let has_say = has_say(self.find_triggers(&plugin.name), plugin.mode, change, |role| plugin.may_have(role));
             readiness.unusable.push(UnusablePlugin { problem: plugin.problem.clone(), has_say, is_required: true });
         }
         for plugin in usable.iter() {
-            readiness.has_notifier |= plugin.exports.notifier.is_some();
+            let (name, description) = (&plugin.callee.name, &plugin.description);
+            let triggers = self.find_triggers(name);
+            if plugin.exports.notifier.is_some() {
+                readiness.has_notifier = true;
+                readiness.repeats_alerts |= description.repeats_alerts;
+            }
+            if triggers.is_asked_about(change.operation) {
+                readiness.notes.extend(plugin.disk_note.clone());
+            }
+            if let Some(note) = plugin.explain_skipped_removal(triggers, change.operation) {
+                readiness.skipped_plugins.push(name.to_string());
+                readiness.notes.push(note);
+            }
             let Some(problem) = plugin.mistake.clone() else { continue };
-            let name = &plugin.callee.name;
-            let has_rules = |role| !self.has_habit(name, |habits| habits.idle_roles.contains(&role));
             // Any role can leak a Secret.
             let may_leak = mistakes::find_secrets_grant(&plugin.callee.identity.grants).is_some();
-            let has_say = may_leak || self.has_say(name, plugin.mode, change, has_rules);
+            let has_say =
+                may_leak || has_say(&description.narrow(triggers), plugin.mode, change, |role| !description.is_idle(role));
             readiness.mistakes.push(UnusablePlugin { problem, has_say, is_required: false });
         }
         readiness
+    }
+
+    /// Waits until the plugins are loaded, and returns what this one says about itself. Returns `None` if it has not loaded.
+    pub async fn find_description(&self, name: &str) -> Option<Description> {
+        let usable = self.loaded.clone().await.usable;
+        usable.iter().find(|plugin| *plugin.callee.name == *name).map(|plugin| plugin.description.clone())
     }
 
     /// Waits until the plugins are loaded, and returns whether any of them can be called.
@@ -114,11 +130,6 @@ impl Plugins {
     /// Waits until the plugins are loaded, and returns the names of those that were left out because they would have to be compiled.
     pub async fn list_uncompiled(&self) -> Vec<String> {
         self.loaded.clone().await.uncompiled.to_vec()
-    }
-
-    /// Whether a notifier needs an alert again and again for as long as it fires.
-    pub fn repeats_alerts(&self) -> bool {
-        self.habits.values().any(|habits| habits.repeats_alerts)
     }
 
     /// Calls the health checks of this mode.
@@ -132,22 +143,15 @@ impl Plugins {
         let newcomer = Arc::new(newcomer.clone());
         let (change, context) = (facts.change_or_join(), Arc::new(facts.to_context()));
         let is_repeated = self.note_check(mode);
-        let is_chosen = |plugin: &str| {
-            self.find_triggers(plugin).judges(&change) && !self.has_habit(plugin, |it| is_repeated && it.is_asked_once)
+        let is_chosen = |plugin: &str, description: &Description| {
+            description.narrow(self.find_triggers(plugin)).judges(&change) && !(is_repeated && description.checks_once)
         };
         let question = |plugin: Arc<Plugin>, role| {
             let (view, newcomer) = (view.clone(), newcomer.clone());
             let subject = self.choose_subject(&plugin, facts, &context);
             async move { plugin.check(role, subject, view, newcomer).await }.boxed()
         };
-        let mut answers =
-            self.ask(Role::HealthCheck, mode, is_chosen, |exports| exports.health_check.clone(), question).await;
-        let is_idle = |plugin: &str| self.has_habit(plugin, |it| it.idle_roles.contains(&Role::HealthCheck));
-        answers.retain(|answer| {
-            !(answer.result.as_ref().is_ok_and(|findings| findings.iter().all(|it| it.code == "promotion-not-asked"))
-                && is_idle(&answer.plugin))
-        });
-        answers
+        self.ask(Role::HealthCheck, mode, is_chosen, |exports| exports.health_check.clone(), question).await
     }
 
     /// Calls the promotion plugins of this mode. `window` is oldest first and never empty.
@@ -160,7 +164,7 @@ impl Plugins {
         window: &Arc<[Sample]>,
     ) -> Vec<Answer<Verdict>> {
         let (change, context) = (facts.change_or_join(), Arc::new(facts.to_context()));
-        let is_chosen = |plugin: &str| self.find_triggers(plugin).judges(&change);
+        let is_chosen = |plugin: &str, _: &Description| self.find_triggers(plugin).judges(&change);
         let question = |plugin: Arc<Plugin>, role| {
             let (view, window) = (view.clone(), window.clone());
             let subject = self.choose_subject(&plugin, facts, &context);
@@ -168,8 +172,6 @@ impl Plugins {
         };
         let mut answers = self.ask(Role::Promotion, mode, is_chosen, |exports| exports.promotion.clone(), question).await;
         slow_down_for_servers(&mut answers, &self.loaded.clone().await.usable);
-        let is_idle = |plugin: &str| self.has_habit(plugin, |it| it.idle_roles.contains(&Role::Promotion));
-        answers.retain(|answer| !(answer.result == Ok(Verdict::Approve) && is_idle(&answer.plugin)));
         answers
     }
 
@@ -184,10 +186,12 @@ impl Plugins {
         let context = Arc::new(facts.to_context());
         let events = notifier_role::add_author(&events, &context);
         let kind = change.map(|change| change.operation);
-        let is_news = |plugin: &str| self.has_habit(plugin, |it| it.repeats_alerts) || !self.told.has(plugin, &news);
-        let is_chosen = |plugin: &str| self.find_triggers(plugin).is_told(news.occasion, kind) && is_news(plugin);
+        let is_chosen = |plugin: &str, description: &Description| {
+            let is_news = description.repeats_alerts || !self.told.has(plugin, &news);
+            self.find_triggers(plugin).is_told(news.occasion, kind) && is_news
+        };
         let question = |plugin: Arc<Plugin>, role| {
-            let events = self.choose_events(&plugin.callee.name, &events, news.occasion);
+            let events = self.choose_events(&plugin, &events, news.occasion);
             let subject = self.choose_subject(&plugin, facts, &context);
             let asked = Question::Notifier { events: events.clone() };
             async move { plugin.callee.put(asked, subject, |guest| notifier_role::notify(guest, role, events).boxed()).await }
@@ -220,16 +224,14 @@ impl Plugins {
         Subject { change: facts.change.clone(), context }
     }
 
-    fn has_habit(&self, plugin: &str, habit: impl Fn(&Habits) -> bool) -> bool {
-        self.habits.get(plugin).is_some_and(habit)
-    }
-
     /// Returns the events for one notifier. One that raises alerts learns at the end which notices it was sent, so that it resolves
     /// those and no others.
-    fn choose_events(&self, plugin: &str, events: &Arc<[ToldEvent]>, occasion: Occasion) -> Arc<[ToldEvent]> {
-        let Some((last, earlier)) = events.split_last().filter(|_| self.has_habit(plugin, |it| it.repeats_alerts)) else {
+    fn choose_events(&self, notifier: &Plugin, events: &Arc<[ToldEvent]>, occasion: Occasion) -> Arc<[ToldEvent]> {
+        if !notifier.description.repeats_alerts {
             return events.clone();
-        };
+        }
+        let Some((last, earlier)) = events.split_last() else { return events.clone() };
+        let plugin = &*notifier.callee.name;
         let notices = &mut self.history.lock().notices;
         if occasion != Occasion::End {
             notices.push((plugin.to_owned(), last.clone()));
@@ -244,20 +246,12 @@ impl Plugins {
         self.entries.get(plugin).map_or(DEFAULT, |entry| &entry.triggers)
     }
 
-    /// Whether the plugin can refuse this change.
-    fn has_say(&self, plugin: &str, mode: Mode, change: &Change, may_have: impl Fn(Role) -> bool) -> bool {
-        let triggers = self.find_triggers(plugin);
-        let is_judge = may_have(Role::HealthCheck) || may_have(Role::Promotion);
-        let is_guard = may_have(Role::HealthCheck) && triggers.guards(change);
-        mode == Mode::Enforce && (is_guard || (is_judge && triggers.is_asked_about(change.operation)))
-    }
-
     /// Asks every chosen plugin that has `role`, concurrently. The answers are in the order of the configuration.
     async fn ask<I, T>(
         &self,
         role: Role,
         mode: Mode,
-        is_chosen: impl Fn(&str) -> bool,
+        is_chosen: impl Fn(&str, &Description) -> bool,
         find: impl Fn(&Exports) -> Option<I>,
         question: impl Fn(Arc<Plugin>, I) -> BoxFuture<'static, Called<T>>,
     ) -> Vec<Answer<T>>
@@ -265,7 +259,9 @@ impl Plugins {
         T: Send + 'static,
     {
         let Loaded { usable, failed, .. } = self.loaded.clone().await;
-        let asked = usable.iter().filter(|plugin| plugin.mode == mode && is_chosen(&plugin.callee.name));
+        let asked = usable.iter().filter(|plugin| {
+            plugin.mode == mode && !plugin.description.is_idle(role) && is_chosen(&plugin.callee.name, &plugin.description)
+        });
         let having: Vec<_> = asked.filter_map(|plugin| find(&plugin.exports).map(|indices| (plugin, indices))).collect();
         // Handing a call over to another thread and back takes longer than a short call itself. A guest lets the other
         // futures of this task run, too (see `Callee::store`), but the host's answer to a granted question may not.
@@ -290,10 +286,18 @@ impl Plugins {
             }
         });
         let mut answers = join_all(asked).await;
-        let failed = failed.iter().filter(|it| it.mode == mode && is_chosen(&it.name) && it.may_have(role));
+        let undescribed = Description::default();
+        let failed = failed.iter().filter(|it| it.mode == mode && is_chosen(&it.name, &undescribed) && it.may_have(role));
         answers.extend(failed.map(|plugin| plugin.answer(role)));
         answers
     }
+}
+
+/// Whether a plugin with these triggers can refuse the change.
+fn has_say(triggers: &Triggers, mode: Mode, change: &Change, may_have: impl Fn(Role) -> bool) -> bool {
+    let is_judge = may_have(Role::HealthCheck) || may_have(Role::Promotion);
+    let is_guard = may_have(Role::HealthCheck) && triggers.guards(change);
+    mode == Mode::Enforce && (is_guard || (is_judge && triggers.is_asked_about(change.operation)))
 }
 
 /// Spaces the rounds out if a plugin that may ask a server has approved. It is asked again for as long as another one waits, and an

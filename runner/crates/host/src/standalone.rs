@@ -7,11 +7,13 @@ use futures::FutureExt;
 use jiff::Timestamp;
 use runner_core::message::Message;
 
+use super::config::PluginConfig;
+use super::description::Description;
 use super::engine::Engine;
 use super::interface_name::Granted;
 use super::judgement::EntryTerms;
 use super::limits::Limits;
-use super::load::{self, Compiled, PluginConfig};
+use super::load::{self, Compiled};
 use super::load_error::LoadError;
 use super::record::{CallRecord, Question};
 use super::requests::Permission;
@@ -33,6 +35,7 @@ pub struct StandalonePlugin {
     path: std::path::PathBuf,
     name: String,
     terms: EntryTerms,
+    description: Description,
 }
 
 /// The context of a call outside of a run: settings, grants, limits, and the capability provider.
@@ -76,14 +79,22 @@ impl StandalonePlugin {
             name: source.name(),
             path: source.path,
             terms: EntryTerms::default(),
+            description: Description::default(),
         })
     }
 
     /// Returns the same compiled component as the plugin of this entry in a policy.
     #[must_use]
-    pub fn for_entry(&self, config: &PluginConfig) -> Self {
+    pub fn for_entry(&self, config: &PluginConfig, description: Description) -> Self {
         let (engine, compiled) = (Arc::clone(&self.engine), Arc::clone(&self.compiled));
-        Self { engine, compiled, path: self.path.clone(), name: config.name.clone(), terms: config.terms.clone() }
+        Self {
+            engine,
+            compiled,
+            path: self.path.clone(),
+            name: config.name.clone(),
+            terms: config.terms.clone(),
+            description,
+        }
     }
 
     /// Returns the plugin's name in messages.
@@ -94,6 +105,11 @@ impl StandalonePlugin {
     /// Returns the plugin's roles.
     pub fn roles(&self) -> &[Role] {
         &self.compiled.interface.roles
+    }
+
+    /// Whether the plugin has this role, and rules for it.
+    pub fn has_rules(&self, role: Role) -> bool {
+        self.roles().contains(&role) && !self.description.is_idle(role)
     }
 
     /// Returns the component's digest, `sha256:…`.
@@ -138,6 +154,7 @@ impl StandalonePlugin {
         let granted = if at.grants.is_some() { Granted::These(&grants) } else { Granted::Looking };
         let loaded = load::link_and_instantiate(&self.engine, &self.compiled, &config, granted, &at.provider, &at.sink);
         let (mut plugin, _) = loaded.await.map_err(refuse)?;
+        plugin.description = self.description.clone();
         let callee = &mut plugin.callee;
         callee.now = Some(at.now);
         callee.tape = at.wasi_clock;

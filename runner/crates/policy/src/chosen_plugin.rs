@@ -97,7 +97,7 @@ impl ChosenPlugin {
             None => None,
             Some(name) => Some(self.inside(name, program)?),
         };
-        let mut config = PluginConfig {
+        Ok(PluginConfig {
             path: self.path.clone(),
             embedded,
             name: self.name.clone(),
@@ -108,29 +108,24 @@ impl ChosenPlugin {
             digest: self.digest.clone(),
             mode: self.mode,
             waivers: Arc::from(self.waivers.as_slice()),
-            terms: EntryTerms::new(self.metrics.clone()),
-        };
-        if self.resolve_triggers().guards_working_voters {
-            config.guard_removals();
-        }
-        Ok(config)
+            terms: EntryTerms { is_guard: self.resolve_triggers().guards_working_voters, metrics: self.metrics.clone() },
+        })
     }
 
-    /// Returns when the plugin is asked and told. A profile's plugin judges a removal only if its `operations` say so.
+    /// Returns when the plugin may be asked and told. A profile's plugin judges a removal only if its `operations` say so.
     pub fn resolve_triggers(&self) -> Triggers {
-        let is_about_newcomer = Builtin::find(&self.path).is_some_and(Builtin::is_about_newcomer);
-        let guards_working_voters = self.triggers.operations.is_none() && self.mandatory.is_none() && !is_about_newcomer;
+        let guards_working_voters = self.triggers.operations.is_none() && self.mandatory.is_none();
         Triggers { guards_working_voters, ..self.triggers.clone() }
     }
 
-    /// Whether the plugin judges a change of this kind only if that removes a working voter.
-    pub fn is_guard(&self, change: ChangeKind, program: &Distribution) -> bool {
+    /// Whether the plugin may judge a change of this kind, but only if that removes a working voter.
+    pub(crate) fn is_guard(&self, change: ChangeKind, program: &Distribution) -> bool {
         change == ChangeKind::Remove
             && self.resolve_triggers().guards_working_voters
             && self.has_role(Role::HealthCheck, program)
     }
 
-    /// Whether the plugin judges other changes, but not one of this kind.
+    /// Whether the entry and the component's exports show that the plugin judges other changes, but not one of this kind.
     pub(crate) fn is_skipped(&self, change: ChangeKind, program: &Distribution) -> bool {
         if !self.triggers.is_asked_about(change) {
             return self.is_judge(program) && !self.is_guard(change, program);
@@ -164,13 +159,13 @@ impl ChosenPlugin {
         Self { path, builtin_digest: other.builtin_digest.clone(), ..self.clone() } == *other
     }
 
-    /// Whether the plugin has rules for this question. A component that cannot be read may have them.
-    pub fn has_role(&self, role: Role, program: &Distribution) -> bool {
-        self.config(program).ok().and_then(|config| config.list_active_roles()).is_none_or(|roles| roles.contains(&role))
+    /// Whether the component exports this role. One that cannot be read may have it.
+    pub(crate) fn has_role(&self, role: Role, program: &Distribution) -> bool {
+        self.config(program).ok().and_then(|config| config.list_roles()).is_none_or(|roles| roles.contains(&role))
     }
 
-    /// Whether the plugin can refuse some change.
-    pub fn is_judge(&self, program: &Distribution) -> bool {
+    /// Whether the plugin may be able to refuse some change.
+    pub(crate) fn is_judge(&self, program: &Distribution) -> bool {
         self.has_role(Role::HealthCheck, program) || self.has_role(Role::Promotion, program)
     }
 

@@ -84,7 +84,6 @@ impl Policy {
     fn summarize_layers(&mut self) {
         self.summary.policies = self.layers.iter().flat_map(|layer| layer.policies.clone()).collect();
         self.summary.plugins = self.layers.iter().flat_map(|layer| layer.entries.clone()).collect();
-        self.summary.repeats_alerts = self.layers.iter().any(|layer| layer.plugins.repeats_alerts());
         self.summary.has_added_rules = self.layers.len() > 1;
     }
 
@@ -190,13 +189,17 @@ impl PolicyEngine for Policy {
     async fn wait_until_loaded(&self, change: &Change) -> Readiness {
         let mut all = Readiness::default();
         for layer in &self.layers {
-            let Readiness { unusable, mistakes, has_notifier } = layer.plugins.wait_until_loaded(change).await;
+            let Readiness { unusable, mistakes, has_notifier, repeats_alerts, skipped_plugins, notes } =
+                layer.plugins.wait_until_loaded(change).await;
             for mut plugin in unusable {
                 plugin.is_required = layer.must_be_whole;
                 all.unusable.push(plugin);
             }
             all.mistakes.extend(mistakes);
             all.has_notifier |= has_notifier;
+            all.repeats_alerts |= repeats_alerts;
+            all.skipped_plugins.extend(skipped_plugins);
+            all.notes.extend(notes);
         }
         all
     }

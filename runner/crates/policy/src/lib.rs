@@ -38,6 +38,7 @@ mod standing;
 pub mod store;
 pub mod stored_set;
 pub mod stored_status;
+mod unasked_rules;
 
 /// The most characters of a line about a policy. Such a line quotes what the cluster stores.
 pub const MAX_LINE_CHARS: usize = 2000;

@@ -29,7 +29,7 @@ impl LoadedLayer {
         site: &PluginSite,
         program: &Distribution,
     ) -> Result<Self, Failure> {
-        let plugins = Plugins::load(site.configure(&layer.plugins, program)?, site.prepare_loading(given));
+        let plugins = Plugins::load(layer.list_configs(program)?, site.prepare_loading(given));
         let entries = layer.list_entries();
         let plugins = plugins.with_entries(&entries, Arc::clone(&given.told));
         Ok(Self { policies: layer.policies.clone(), entries, plugins, must_be_whole: true })

@@ -1,8 +1,5 @@
 //! What a run says about its policy before it begins: which one applies, and what is not asked.
 
-use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
-
 use runner_core::change::ChangeKind;
 use runner_core::code::Code;
 use runner_core::pipeline::{Finding, Severity};
@@ -12,12 +9,10 @@ use crate::choice::NodePolicy;
 use crate::chosen_plugin::ChosenPlugin;
 use crate::distribution::Distribution;
 use crate::set::Layer;
-use crate::site::find_nearest_folder;
 
 impl NodePolicy {
-    /// Returns the notes about the profile and the policy, and where the command line overrides the policy. `log_dir` is where the
-    /// member that joins will sync its log, if that is on this machine.
-    pub fn list_notes(&self, change: ChangeKind, log_dir: Option<&Path>, program: &Distribution) -> Vec<Finding> {
+    /// Returns the notes about the profile and the policy, and where the command line overrides the policy.
+    pub fn list_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
         let mut notes = vec![match &self.title {
             Some(policy) => Finding::info(Code::Policy, format!("using the policy {policy}")),
             None if self.plugins.is_empty() => {
@@ -33,32 +28,7 @@ impl NodePolicy {
             let remedy = "to make this permanent, change the policy";
             notes.push(Finding::warning(Code::PolicyOverridden, text.clone()).with_remedy(remedy));
         }
-        notes.extend(self.list_disk_notes(change, log_dir, program));
         notes
-    }
-
-    fn list_disk_notes(&self, change: ChangeKind, log_dir: Option<&Path>, program: &Distribution) -> Vec<Finding> {
-        let read_device = |folder: &Path| folder.metadata().ok().map(|metadata| metadata.dev());
-        let asked = self.plugins.iter().filter(|plugin| plugin.triggers.is_asked_about(change));
-        let checks = asked.filter_map(|plugin| plugin.config(program).ok()).filter(|config| config.is_disk_check());
-        let notes = checks.filter_map(|check| {
-            let name = &check.name;
-            let message = match (log_dir.and_then(find_nearest_folder), check.find_measured_folder()) {
-                (None, _) => {
-                    format!("{name} measures a disk of this machine, and runner does not know where the member's data is")
-                }
-                (Some(disk), Some(folder)) if read_device(folder).is_some_and(|it| Some(it) != read_device(&disk)) => {
-                    format!(
-                        "{name} measures {}, but the member writes to another disk, below {}",
-                        folder.display(),
-                        disk.display()
-                    )
-                }
-                _ => return None,
-            };
-            Some(Finding::warning(Code::DiskNotChecked, message))
-        });
-        notes.collect()
     }
 }
 

@@ -15,10 +15,11 @@ use runner_core::pipeline::{Failure, Mode, PolicyEngine as _};
 use runner_core::policy_keys::PolicyKeys;
 use runner_core::rehearsal::{Repair, rehearse};
 use runner_core::{Problem, clock, message, runner};
-use runner_host::{Builtin, Loading, Plugins};
+use runner_host::{Builtin, Input, Loading, Plugins};
 use tokio::time::timeout;
 
 use crate::Policy;
+use crate::chosen_plugin::ChosenPlugin;
 use crate::defaults::Defaults;
 use crate::loaded_layer::LoadedLayer;
 use crate::set::{Layer, PolicySet};
@@ -118,8 +119,7 @@ impl Stage<'_> {
             ..loading
         };
         let mut entries = layer.list_entries();
-        let plugins =
-            Plugins::load(site.configure(&layer.plugins, program)?, loading).with_entries(&entries, Arc::default());
+        let plugins = Plugins::load(layer.list_configs(program)?, loading).with_entries(&entries, Arc::default());
         let of_promotion = plugins.wait_until_loaded(&Change::of_kind(ChangeKind::Promote)).await.unusable;
         let of_replacement = plugins.wait_until_loaded(&Change::of_kind(ChangeKind::Replace)).await.unusable;
         for (plugin, same) in of_replacement.into_iter().zip(of_promotion) {
@@ -152,7 +152,7 @@ impl Stage<'_> {
                     text.push(message!("; {} compiles it", runner!(PluginInspect, builtin.source())));
                 }
                 rehearsal.skipped.push(text);
-            } else if plugin.config(program).is_ok_and(|config| config.may_read_clock()) {
+            } else if may_read_clock(plugin, &plugins).await {
                 rehearsal.clock_readers.push(name.clone());
             }
         }
@@ -166,6 +166,12 @@ impl Stage<'_> {
         rehearsal.skipped.extend(unread.map(|why| message!("the Nodes' labels: {}", why)));
         Ok(())
     }
+}
+
+/// Whether the plugin's answers may depend on the time of the call.
+async fn may_read_clock(plugin: &ChosenPlugin, loaded: &Plugins) -> bool {
+    let has_expiring_waiver = plugin.waivers.iter().any(|waiver| waiver.until.is_some());
+    has_expiring_waiver || loaded.find_description(&plugin.name).await.is_none_or(|it| it.reads(Input::Clock))
 }
 
 #[async_trait]

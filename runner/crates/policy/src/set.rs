@@ -7,6 +7,7 @@ use runner_core::pipeline::{Failure, RunLimits};
 use runner_core::policy_keys::StoredEntry;
 use runner_core::requirement::AppliedPolicy;
 use runner_core::summary::PluginEntry;
+use runner_host::PluginConfig;
 use runner_supply::ProgressFn;
 
 use super::choice::{NodePolicy, add_plugins};
@@ -17,6 +18,7 @@ use super::request::PolicyRequest;
 use super::signed::PolicySupply;
 use super::stored_set::{Renewal, StoredSet};
 use crate::defaults::Defaults;
+use crate::distribution::Distribution;
 
 /// Everything that a set is made from.
 #[derive(Clone, Debug)]
@@ -65,6 +67,11 @@ impl Layer {
     /// Returns this node's policy as a layer.
     pub(crate) fn of_node(own: &NodePolicy) -> Self {
         Self { policies: own.policies.clone(), plugins: own.plugins.clone() }
+    }
+
+    /// Returns what the plugins are loaded with. Fails if a plugin is built into another program.
+    pub(crate) fn list_configs(&self, program: &Distribution) -> Result<Vec<PluginConfig>, Failure> {
+        self.plugins.iter().map(|plugin| plugin.config(program)).collect()
     }
 
     /// Returns when each plugin is called.

@@ -1,21 +1,18 @@
 //! Where a policy's plugins run: what they may read, and who hears of their calls.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use runner_capabilities::{HostContext, SystemProvider};
 use runner_core::change::PolicyInput;
 use runner_core::event::EventSink;
 use runner_core::message::Message;
-use runner_core::pipeline::Failure;
 use runner_etcd::EtcdCluster;
-use runner_host::{Loading, PluginConfig, Recorder};
+use runner_host::{Loading, Recorder};
 use runner_kubernetes::NodeReader;
 use runner_tls::ClientTls;
 
 use crate::choice::PluginInput;
-use crate::chosen_plugin::ChosenPlugin;
-use crate::distribution::Distribution;
 
 /// The cluster and the machine of a policy's plugins.
 #[derive(Clone)]
@@ -39,28 +36,13 @@ pub struct PluginSite {
 }
 
 impl PluginSite {
-    /// Returns the plugins' configurations for this machine. Fails if a plugin is built into another program.
-    pub(crate) fn configure(&self, plugins: &[ChosenPlugin], program: &Distribution) -> Result<Vec<PluginConfig>, Failure> {
-        let mut configs = Vec::new();
-        for plugin in plugins {
-            let mut config = plugin.config(program)?;
-            if config.is_disk_check()
-                && config.find_measured_folder().is_none()
-                && let Some(disk) = self.log_dir.as_deref().and_then(find_nearest_folder)
-            {
-                config.measure_folder(&disk);
-            }
-            configs.push(config);
-        }
-        Ok(configs)
-    }
-
     /// Returns how plugins are loaded here.
     pub(crate) fn prepare_loading(&self, given: &PluginInput) -> Loading {
         let mut context = HostContext::new(self.cluster.clone(), self.endpoints.clone(), self.tls.clone());
         context.kubeconfig = self.kubeconfig.clone();
         Loading {
             recorder: self.recorder.clone(),
+            log_dir: self.log_dir.clone(),
             without_policy: given.without_policy.as_slice().into(),
             ..Loading::new(self.cache_dir.clone(), Arc::new(SystemProvider::new(context)), Arc::clone(&self.sink))
         }
@@ -79,9 +61,4 @@ impl PluginSite {
         }
         input
     }
-}
-
-/// Returns this directory, or the nearest one above it that exists.
-pub(crate) fn find_nearest_folder(path: &Path) -> Option<PathBuf> {
-    path.ancestors().find_map(|folder| folder.canonicalize().ok().filter(|found| found.is_dir()))
 }

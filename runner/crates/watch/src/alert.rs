@@ -12,7 +12,7 @@ use runner_core::{Problem, message};
 use tokio::sync::watch::Receiver;
 use tokio::time::timeout;
 
-use crate::news::{LoadNotifiers, RETRY_DELAY, prepare_notifiers};
+use crate::news::{LoadNotifiers, Prepared, RETRY_DELAY, prepare_notifiers};
 use crate::observers::Observer;
 
 /// The way to the notifiers of one cluster.
@@ -52,8 +52,8 @@ impl Alerts<'_> {
 
 /// Returns whether the news has to be repeated for some notifier.
 async fn deliver(trouble: Option<Problem>, subject: &str, relief: &str, alerts: &Alerts<'_>) -> Result<bool, Problem> {
-    let (notifiers, facts) = prepare_notifiers(alerts.load, alerts.observer).await?;
-    let repeats = trouble.is_some() && notifiers.summary().repeats_alerts;
+    let Prepared { notifiers, facts, repeats_alerts } = prepare_notifiers(alerts.load, alerts.observer).await?;
+    let repeats = trouble.is_some() && repeats_alerts;
 
     let (outcome, Problem { message, hints }) = match trouble {
         Some(problem) => (Outcome::CheckRefused, problem),

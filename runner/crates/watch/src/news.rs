@@ -54,18 +54,23 @@ async fn try_notifiers(load: LoadNotifiers<'_>) -> Result<(), Problem> {
     if messages.is_empty() { Ok(()) } else { Err(Problem::new(Message::join(&messages, "; "))) }
 }
 
-/// Loads the notifiers, and reads the facts of the cluster for them.
-pub(super) async fn prepare_notifiers(
-    load: LoadNotifiers<'_>,
-    observer: &Observer<'_>,
-) -> Result<(Arc<dyn PolicyEngine>, CallFacts), Problem> {
+/// Loaded notifiers, with the facts of the cluster for them.
+pub(super) struct Prepared {
+    pub(super) notifiers: Arc<dyn PolicyEngine>,
+    pub(super) facts: CallFacts,
+    /// Whether a notifier needs an alert again and again for as long as it fires.
+    pub(super) repeats_alerts: bool,
+}
+
+pub(super) async fn prepare_notifiers(load: LoadNotifiers<'_>, observer: &Observer<'_>) -> Result<Prepared, Problem> {
     let notifiers = load()?;
-    if !notifiers.wait_until_loaded(&Change::default()).await.has_notifier {
-        return Ok((notifiers, CallFacts::default()));
+    let readiness = notifiers.wait_until_loaded(&Change::default()).await;
+    let mut facts = CallFacts::default();
+    if readiness.has_notifier {
+        let sighting = observer.get_sighting();
+        facts = CallFacts::read(notifiers.summary(), &*sighting.connection.cluster, &sighting.endpoints).await;
     }
-    let sighting = observer.get_sighting();
-    let facts = CallFacts::read(notifiers.summary(), &*sighting.connection.cluster, &sighting.endpoints).await;
-    Ok((notifiers, facts))
+    Ok(Prepared { notifiers, facts, repeats_alerts: readiness.repeats_alerts })
 }
 
 /// Sends the news, and keeps what some notifier has not taken, or needs again.
@@ -74,11 +79,11 @@ async fn deliver(
     load: LoadNotifiers<'_>,
     observer: &Observer<'_>,
 ) -> Result<(), Problem> {
-    let (notifiers, facts) = prepare_notifiers(load, observer).await?;
+    let Prepared { notifiers, facts, repeats_alerts } = prepare_notifiers(load, observer).await?;
 
     let mut result = Ok(());
     for (id, notice) in std::mem::take(untold) {
-        if matches!(notice, Notice::VoterLost(_)) && notifiers.summary().repeats_alerts {
+        if matches!(notice, Notice::VoterLost(_)) && repeats_alerts {
             untold.insert(id, notice.clone());
         }
         for answer in notifiers.notify(&facts, &[], Some(&notice)).await {

@@ -17,7 +17,7 @@ use runner_core::requirement::PolicyId;
 use runner_core::terms::Word as _;
 use runner_core::text::one_line;
 use runner_core::{Problem, message, runner};
-use runner_host::{Loading, Plugins, Role};
+use runner_host::{Description, Loading, Plugins, Role};
 use runner_node::workflows::policy_edit::PolicyEditor;
 use runner_policy::chosen_plugin::ChosenPlugin;
 use runner_policy::defaults::Defaults;
@@ -244,10 +244,12 @@ async fn check_plugins(
     loaded.ready().await.map_err(Failure::bad_input)?;
     refuse_mistakes(&loaded).await?;
     let events = told.events();
-    let plugins =
-        chosen.iter().map(|plugin| CheckedPlugin::of(plugin, &events, &provider, &defaults.distribution)).collect();
-    let mut warnings: Vec<_> =
-        chosen.iter().filter_map(|plugin| find_unasked_rule(plugin, &defaults.distribution)).collect();
+    let (mut plugins, mut warnings) = (Vec::new(), Vec::new());
+    for plugin in chosen {
+        let description = loaded.find_description(&plugin.name).await.unwrap_or_default();
+        plugins.push(CheckedPlugin::of(plugin, &description, &events, &provider, &defaults.distribution));
+        warnings.extend(plugin.find_unasked_rule(&description, &defaults.distribution));
+    }
     warnings.extend(chosen.iter().filter_map(|plugin| profile_rules::describe_dropped_settings(defaults, plugin)));
     warnings.extend(list_blocked_grants(chosen));
     for event in &events {
@@ -286,32 +288,14 @@ fn find_short_timeout(file: &PolicyFile, chosen: &[ChosenPlugin]) -> Option<Stri
     Some(format!("`timeouts.approval` is {timeout}, so a join ends before the window of the metric `{name}` is full"))
 }
 
-/// Returns a warning if the plugin seems to have a rule about removals that no removal will ask.
-fn find_unasked_rule(plugin: &ChosenPlugin, program: &Distribution) -> Option<String> {
-    let settings = plugin.settings.to_string();
-    let mentions = |words: &[&str]| words.iter().any(|word| settings.contains(word));
-    let name = &plugin.name;
-    if !plugin.is_judge(program) || plugin.is_guard(ChangeKind::Remove, program) {
-        None
-    } else if plugin.triggers.is_asked_about(ChangeKind::Remove) {
-        let text = format!("{name} has `remove` among its `operations`, but only promotion rules, which no removal asks");
-        (!plugin.has_role(Role::HealthCheck, program)).then_some(text)
-    } else {
-        // Whoever has listed the operations may mean only the member that a replacement removes.
-        // A rule that needs the member that joins would refuse every removal.
-        let is_about_removals = mentions(&[r#"\"remove\""#, "'remove'"])
-            || (plugin.triggers.operations.is_none()
-                && plugin.has_role(Role::HealthCheck, program)
-                && mentions(&["leaving", "votersAfter"])
-                && !mentions(&["joining", "newcomer"]));
-        is_about_removals.then(|| {
-            format!("{name} has a rule about members that leave, but no removal asks it: add `remove` to its `operations`")
-        })
-    }
-}
-
 impl CheckedPlugin {
-    fn of(plugin: &ChosenPlugin, events: &[Event], provider: &OfflineProvider, program: &Distribution) -> Self {
+    fn of(
+        plugin: &ChosenPlugin,
+        description: &Description,
+        events: &[Event],
+        provider: &OfflineProvider,
+        program: &Distribution,
+    ) -> Self {
         let loaded = events.iter().find_map(|event| match &event.kind {
             EventKind::PluginLoaded { plugin: name, roles, digest, notes } if *name == plugin.name => {
                 Some((roles.clone(), digest.clone(), notes.clone()))
@@ -323,7 +307,7 @@ impl CheckedPlugin {
         let (pinned, waivers) = (plugin.digest.is_some(), plugin.waivers.len());
         let is_involved = |change: &ChangeKind| match roles == [Role::Notifier.name()] {
             true => plugin.triggers.operations.as_ref().is_none_or(|chosen| chosen.contains(change)),
-            false => plugin.triggers.is_asked_about(*change) || plugin.is_guard(*change, program),
+            false => plugin.judges(*change, description, program),
         };
         Self {
             name: plugin.name.clone(),

@@ -7,6 +7,7 @@ mod capabilities_of_the_node;
 mod cel;
 mod contract;
 mod cookbook;
+mod descriptions;
 mod dice;
 mod go_guests;
 mod node_policy;

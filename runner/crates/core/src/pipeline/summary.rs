@@ -20,6 +20,11 @@ pub(super) fn build(run: &Run, members_after: Option<MemberList>) -> RunSummary 
     if repair::is_known_urgent(run) {
         skipped_plugins.extend_from_slice(&policy.guarding_plugins);
     }
+    for plugin in &run.reports.skipped_plugins {
+        if !skipped_plugins.contains(plugin) {
+            skipped_plugins.push(plugin.clone());
+        }
+    }
     RunSummary {
         change: run.workflow.change_kind(),
         initiator: run.workflow.initiator_kind(),

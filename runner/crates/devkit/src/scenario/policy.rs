@@ -134,7 +134,7 @@ impl Trial<'_> {
         let change = &situation.change;
         let mut answers = Vec::new();
         for PolicyPlugin { component, config, triggers, is_mandatory } in self.plugins {
-            let has_role = question.role().is_some_and(|role| component.roles().contains(&role));
+            let has_role = question.role().is_some_and(|role| component.has_rules(role));
             if !has_role || !(triggers.is_asked_about(change.operation) || triggers.guards(change)) {
                 continue;
             }

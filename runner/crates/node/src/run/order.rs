@@ -72,7 +72,7 @@ impl<'a> RunOrder<'a> {
         let (plan, settings, defaults) = (self.plan, self.settings, host.defaults());
         let client = self.connect(host)?;
         let (change, log_dir) = (workflow.change_kind(), self.locate_log_dir());
-        for note in settings.policy.list_notes(change, log_dir.as_deref(), &defaults.distribution) {
+        for note in settings.policy.list_notes(change, &defaults.distribution) {
             sink.emit(Event::now(note.to_event()));
         }
         let site = PluginSite {

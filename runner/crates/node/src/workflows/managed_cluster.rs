@@ -49,7 +49,7 @@ impl ManagedCluster {
 
     /// Shows which policy applies and which plugins are not asked, to an operator who is about to confirm this change.
     pub(crate) fn report_policy(&self, change: ChangeKind, host: &dyn Host) {
-        host.report_policy_notes(&self.policies.sources.own.list_notes(change, None, &self.defaults.distribution));
+        host.report_policy_notes(&self.policies.sources.own.list_notes(change, &self.defaults.distribution));
     }
 
     /// Finds the cluster's endpoints.

@@ -110,8 +110,7 @@ pub(crate) async fn confirm_replacement(
         if replaced.first { format!("right before {new} is added") } else { format!("once {new} is a verified voter") };
     let question = format!("{label} ({id}) {state_of_it}. Remove it permanently, {when}?");
     if !agrees(&replaced) {
-        let (log_dir, program) = (order.locate_log_dir(), &host.defaults().distribution);
-        host.report_policy_notes(&order.settings.policy.list_notes(ChangeKind::Replace, log_dir.as_deref(), program));
+        host.report_policy_notes(&order.settings.policy.list_notes(ChangeKind::Replace, &host.defaults().distribution));
         host.confirm_departure(&question, &label, "replace")?;
     }
     Ok(replaced)

@@ -76,18 +76,26 @@ async fn load_plugins(chosen: Vec<ChosenPlugin>, defaults: &Defaults) -> Result<
     let loaded = Plugins::load(configs.clone(), Loading::new(cache.clone(), Arc::new(NoCapabilities), Arc::new(NullSink)));
     loaded.ready().await.map_err(Failure::bad_input)?;
     super::refuse_mistakes(&loaded).await?;
+    let mut descriptions = Vec::new();
+    for config in &configs {
+        descriptions.push(loaded.find_description(&config.name).await.unwrap_or_default());
+    }
     drop(loaded);
 
     let loading = tokio::task::spawn_blocking(move || {
         let mut components: BTreeMap<PathBuf, StandalonePlugin> = BTreeMap::new();
-        let load = |(plugin, config): (ChosenPlugin, PluginConfig)| {
+        let mut plugins = Vec::new();
+        for ((plugin, mut config), description) in chosen.into_iter().zip(configs).zip(descriptions) {
+            description.fill_defaults(&mut config, None);
+            let triggers = description.narrow(&plugin.resolve_triggers());
             let component = match components.entry(config.path.clone()) {
-                Entry::Occupied(loaded) => loaded.get().for_entry(&config),
-                Entry::Vacant(free) => free.insert(load_component(&config, cache.as_deref())?).for_entry(&config),
+                Entry::Occupied(loaded) => loaded.into_mut(),
+                Entry::Vacant(free) => free.insert(load_component(&config, cache.as_deref())?),
             };
-            Ok(PolicyPlugin::new(component, config, plugin.resolve_triggers(), plugin.mandatory.is_some()))
-        };
-        chosen.into_iter().zip(configs).map(load).collect()
+            let component = component.for_entry(&config, description);
+            plugins.push(PolicyPlugin::new(component, config, triggers, plugin.mandatory.is_some()));
+        }
+        Ok(plugins)
     });
     loading.await.map_err(|error| Failure::bad_input(format!("the plugins could not be loaded: {error}")))?
 }

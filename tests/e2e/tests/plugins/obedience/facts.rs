@@ -32,7 +32,7 @@ async fn the_disk_check_measures_the_members_disk() {
     let check_with = async |directory: &str| {
         let settings = format!("{{warnMs: 9000, errorMs: 9000, writes: 10{directory}}}");
         let plugin = format!(
-            "\n  - {{source: 'builtin:data-dir-fsync', settings: {settings}, grants: {{probes: {{fsync: [/proc]}}}}}}"
+            "\n  - {{source: 'builtin:data-dir-fsync', settings: {settings}, grants: {{probes: {{fsync: [/var/lib/etcd, /proc]}}}}}}"
         );
         run(&stage, Some(&write_policy(&stage.cluster.scratch, "disk", &plugin)), &["check"]).await
     };

@@ -105,6 +105,12 @@ pub struct Readiness {
     pub mistakes: Vec<UnusablePlugin>,
     /// Whether a notifier has loaded.
     pub has_notifier: bool,
+    /// Whether a notifier needs an alert again and again for as long as it fires.
+    pub repeats_alerts: bool,
+    /// The plugins that say that they do not judge the change, although their entries would let them.
+    pub skipped_plugins: Vec<String>,
+    /// What the operator should know about the plugins' descriptions.
+    pub notes: Vec<Finding>,
 }
 
 /// The result of [`PolicyEngine::refresh`].

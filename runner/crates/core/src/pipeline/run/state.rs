@@ -116,6 +116,8 @@ pub(in crate::pipeline) struct Reports {
     pub forecast: Option<Forecast>,
     /// What the undo left because it does not belong to this run: clauses that say whose it is.
     pub left_on_node: Vec<String>,
+    /// The plugins that have said that they do not judge the change.
+    pub skipped_plugins: Vec<String>,
     /// The members that the run found when it began.
     pub members_before: Option<MemberList>,
 }

@@ -10,7 +10,7 @@ use crate::code::Code;
 use crate::decision::{Ruling, conclude_checks};
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
-use crate::pipeline::{Answer, Failure, Finding, Newcomer, PluginFinding, monitor, repair};
+use crate::pipeline::{Answer, Failure, Finding, Newcomer, PluginFinding, Readiness, monitor, repair};
 use crate::summary::UnusablePlugin;
 use crate::terms::{Mode, Outcome, VerdictKind};
 use crate::{Problem, message, runner};
@@ -63,7 +63,7 @@ fn may_be_needed(run: &Run, view: &View) -> bool {
 
 /// Asks the enforced plugins again. Unless the policies or the history have changed, it reports only the ones that no longer pass.
 pub(super) async fn repeat(run: &mut Run, view: &View) -> Result<(), Failure> {
-    refuse_mistakes(run, view).await?;
+    review_loaded_plugins(run, view).await?;
     let (view, newcomer) = describe_question(run, view);
     let answers = run.unless_interrupted(run.services.policy.check(Mode::Enforce, &run.facts, &view, &newcomer)).await?;
     let is_first_answer = run.checks.answered_at.replace(Moment::present()).is_none();
@@ -107,12 +107,17 @@ pub(super) fn require_usable(run: &mut Run, answers: Answers) -> Result<Vec<Answ
     Ok(answers.answers)
 }
 
-/// Fails if a rule that has a say in the change has a mistake, because it may allow what it was meant to refuse.
-async fn refuse_mistakes(run: &mut Run, view: &View) -> Result<(), Failure> {
+/// Reports what the plugins say about themselves. Fails if a rule that has a say in the change has a mistake, because it may allow
+/// what it was meant to refuse.
+async fn review_loaded_plugins(run: &mut Run, view: &View) -> Result<(), Failure> {
     if !run.is_judged(view) {
         return Ok(());
     }
-    let mistakes = run.services.policy.wait_until_loaded(&run.change()).await.mistakes;
+    let Readiness { mistakes, skipped_plugins, mut notes, .. } = run.services.policy.wait_until_loaded(&run.change()).await;
+    run.reports.skipped_plugins = skipped_plugins;
+    notes.retain(|note| run.checks.warnings.insert(note.message.clone()));
+    findings::tell_all(run, &notes, &mut Counts::default());
+
     let (stopping, others): (Vec<_>, Vec<_>) = mistakes.into_iter().partition(|plugin| plugin.has_say);
     for plugin in others {
         policy::warn_once(run, Code::PolicyUnusable.name(), &plugin.problem.message);
@@ -132,7 +137,7 @@ pub(super) async fn conclude(
     counts: &mut Counts,
 ) -> Result<(), Failure> {
     run.checks.answered_at = Some(Moment::present());
-    refuse_mistakes(run, view).await?;
+    review_loaded_plugins(run, view).await?;
     let rulings: Vec<_> =
         answers.into_iter().map(|answer| findings::take(run, view, answer, Mode::Enforce, counts)).collect();
     findings::tell_monitored(run, monitor::GRACE).await;
