@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_policy::defaults::Defaults;
 use runner_policy::distribution::Distribution;
 use runner_report::{ColorChoice, Printer};
@@ -311,7 +311,7 @@ fn trace(verbose: u8) {
 
 #[cfg(test)]
 mod tests {
-    use runner_core::pipeline::Outcome;
+    use runner_core::terms::Outcome;
 
     use super::*;
     use crate::cli::invocation::exit_status::ExitStatus;

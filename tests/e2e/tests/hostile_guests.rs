@@ -7,14 +7,15 @@ use std::time::Duration;
 
 use runner_config::capabilities::NoCapabilities;
 use runner_config::grants::Grants;
-use runner_core::call_facts::CallFacts;
 use runner_core::cluster::MemberId;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::message::Message;
 use runner_core::message::testing::Plain as _;
 use runner_core::message::testing::WithoutFlags;
-use runner_core::pipeline::{FailurePolicy, FaultKind, Mode, PluginFault, Sample, Verdict};
+use runner_core::policy::call_facts::CallFacts;
+use runner_core::policy::{PluginFault, Sample, Verdict};
 use runner_core::terms::Step;
+use runner_core::terms::{FailurePolicy, FaultKind, Mode};
 use runner_harness::facts::{newcomer, view};
 use runner_harness::guest;
 use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::cluster::{Member, MemberId, MemberStatus, MemberView, View};
-use runner_core::pipeline::{Newcomer, Sample};
+use runner_core::policy::{Newcomer, Sample};
 
 /// The id of the learner in [`view`].
 pub const CANDIDATE: MemberId = MemberId(3);

@@ -27,8 +27,8 @@ const FORBIDDEN_NAMES: [&str; 9] = [
 /// What `cli` may import from its own crate. All else there is the released API.
 const OWN_NAMES: [&str; 2] = ["cli", "Distribution"];
 
-/// A module's path below `cli`.
-type Module = Vec<String>;
+/// A module's path below the directory that is checked.
+pub(crate) type Module = Vec<String>;
 
 pub(crate) fn check(context: &Context) -> Result<()> {
     let mut sources = BTreeMap::new();
@@ -40,7 +40,7 @@ pub(crate) fn check(context: &Context) -> Result<()> {
     Ok(())
 }
 
-fn read_sources(folder: &Path, parent: &[String], sources: &mut BTreeMap<Module, String>) -> Result<()> {
+pub(crate) fn read_sources(folder: &Path, parent: &[String], sources: &mut BTreeMap<Module, String>) -> Result<()> {
     for entry in fs::read_dir(folder).with_context(|| format!("failed to read {}", folder.display()))? {
         let path = entry?.path();
         let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
@@ -87,7 +87,7 @@ fn list_faults(sources: &BTreeMap<Module, String>) -> Vec<String> {
 }
 
 /// Returns every path of several segments outside of comments and tests, with the lists of `use` expanded.
-fn list_paths(text: &str) -> Vec<Vec<&str>> {
+pub(crate) fn list_paths(text: &str) -> Vec<Vec<&str>> {
     let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
     let lines = code.lines().filter(|line| !line.trim_start().starts_with("//"));
     let (mut paths, mut prefixes, mut path) = (Vec::new(), Vec::<Vec<&str>>::new(), Vec::new());

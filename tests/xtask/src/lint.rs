@@ -4,12 +4,14 @@ use std::fs;
 
 use anyhow::{Context as _, Result, bail};
 
-use crate::{builtins, command_line, context::Context, crates, features, links, linters, process, say, setup, tiers};
+use crate::{
+    builtins, command_line, context::Context, crates, features, layers, links, linters, process, say, setup, tiers,
+};
 
 /// Runs every check with `word` in its name.
 pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
     type Check = (&'static str, fn(&Context) -> Result<()>);
-    let checks: [Check; 16] = [
+    let checks: [Check; 17] = [
         ("formatting (cargo fmt)", |context| process::stream(&mut context.cargo(&["fmt", "--all", "--check"]))),
         ("clippy", |context| {
             process::stream(&mut context.cargo(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]))
@@ -21,6 +23,7 @@ pub(crate) fn run(context: &Context, word: &str) -> Result<()> {
         ("one choice of features", features::check),
         ("every test is in a tier", tiers::check),
         ("the table of crates", crates::check),
+        ("the layers of core", layers::check),
         ("the command line's imports", command_line::check),
         ("links of the pages", links::check),
         ("built-in plugins match their sources", builtins::check),

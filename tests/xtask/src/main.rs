@@ -19,6 +19,7 @@ mod fuzz;
 mod go_tests;
 mod guests;
 mod installed;
+mod layers;
 mod links;
 mod lint;
 mod linters;

@@ -8,11 +8,15 @@ use serde::Serialize;
 use crate::clock;
 use crate::cluster::MemberId;
 use crate::cluster::oracle::Forecast;
-use crate::summary::RunSummary;
+use crate::policy::summary::RunSummary;
 use crate::terms::{LogLevel, Outcome, RunKind, Severity, Step, VerdictKind};
 
+pub(crate) use self::findings::describe_warning;
 pub use self::rendering::RenderingSink;
 
+pub mod run_log;
+
+mod findings;
 mod rendering;
 
 /// An event. Serialised flat: `{"at": "…", "kind": "…", …}`.

@@ -1,53 +1,38 @@
-//! The changes of a cluster's members: the [`pipeline`], the types of an etcd [`cluster`], and the [events](event) of a run.
+//! The [`pipeline`] that changes a cluster's members, and the model that it works on.
 //!
-//! The pipeline uses the outside world through traits: [`Cluster`](cluster::Cluster), [`Launcher`](pipeline::Launcher),
-//! [`JoinLock`](pipeline::JoinLock), [`PolicyEngine`](pipeline::PolicyEngine), [`Platform`](pipeline::Platform) and
-//! [`EventSink`](event::EventSink). This crate does not know etcd's protocol, WebAssembly, Kubernetes or the command
-//! line: other crates implement the traits for those. `runner-simulated` provides a simulated world, in which only the
-//! pipeline is real.
+//! The modules are layered, and each uses only those in its own line or below:
+//!
+//! 1. [`pipeline`] has the steps and the journal, and [`workflow`] names its operations.
+//! 2. [`diagnosis`] explains what is wrong with a cluster.
+//! 3. [`ports`] has the traits for the node, the plugins and the platform.
+//! 4. [`cluster`], [`policy`] and [`event`] are the model.
+//! 5. The base has [`Failure`], [`Finding`], [messages](mod@message), the [`clock`] and files. It is exported from the crate's root.
+//!
+//! This crate does not know etcd's protocol, WebAssembly, Kubernetes or the command line: other crates implement the traits for
+//! those. `runner-simulated` provides a simulated world, in which only the pipeline is real.
 
-pub mod call_facts;
-pub mod change;
-pub mod clock;
-pub mod close;
+pub use base::failure::Failure;
+pub use base::finding::{Finding, PluginFinding};
+pub use base::problem::Problem;
+pub use base::{
+    clock, code, human, invisible, lockable_file, message, overload, owned, private_folder, terms, text, url, user_file,
+    whole_file,
+};
+
 pub mod cluster;
-pub mod code;
-pub mod decision;
 pub mod diagnosis;
 pub mod event;
-mod finding;
-pub mod history;
-pub mod human;
-pub mod invisible;
-pub mod lockable_file;
-pub mod message;
-pub mod metrics;
-pub mod overload;
-pub mod owned;
 pub mod pipeline;
-pub mod policy_keys;
-pub mod private_folder;
-mod problem;
-pub mod rehearsal;
-pub mod requirement;
-pub mod run_log;
-pub mod serving;
-pub mod stored_key;
-pub mod summary;
-pub mod terms;
-pub mod text;
-pub mod url;
-pub mod user_file;
-pub mod whole_file;
+pub mod policy;
+pub mod ports;
+
+mod base;
 
 /// The operations on members, and the decisions that come before a run.
 pub mod workflow {
     pub use crate::pipeline::leave::check_membership;
     pub use crate::pipeline::plan::continuation::{RepeatedReplacement, check_continuation, continue_replacement};
     pub use crate::pipeline::plan::workflow::{Initiator, Join, Promotion, Removal, RemovalCondition, Role, Workflow};
-    pub use crate::pipeline::ports::backups::chain_backups;
     pub use crate::pipeline::removal::check_removal;
     pub use crate::pipeline::replacement::{check_lost_voter, check_promotable, choose_removal_condition};
 }
-
-pub use problem::Problem;

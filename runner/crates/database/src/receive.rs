@@ -4,8 +4,8 @@ use futures::future::try_join;
 
 use super::{StreamCheck, StreamError};
 use runner_core::Problem;
-use runner_core::cluster::{ClusterError, advice};
-use runner_core::pipeline::{Source, Tell};
+use runner_core::cluster::{ClusterError, Source, advice};
+use runner_core::ports::Tell;
 use runner_etcd::{EtcdCluster, Snapshot};
 
 const BATCH_BYTES: usize = 2 << 20;

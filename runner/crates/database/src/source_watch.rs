@@ -6,8 +6,7 @@
 use std::time::Duration;
 
 use runner_core::Problem;
-use runner_core::cluster::MemberStatus;
-use runner_core::pipeline::Source;
+use runner_core::cluster::{MemberStatus, Source};
 use runner_etcd::EtcdCluster;
 
 use super::receive::unreached;

@@ -5,12 +5,12 @@
 use std::collections::BTreeMap;
 
 use prost::Message;
-use runner_core::cluster::{Alarm, AlarmKind, MemberId};
+use runner_core::cluster::history::ClusterHistory;
+use runner_core::cluster::policy_keys::PolicyKeys;
+use runner_core::cluster::requirement::Requirement;
+use runner_core::cluster::stored_key::{KeyError, LaterKey, OWN_PREFIX};
+use runner_core::cluster::{Alarm, AlarmKind, MemberId, stored_key};
 use runner_core::diagnosis::{Origin, Position};
-use runner_core::history::ClusterHistory;
-use runner_core::policy_keys::PolicyKeys;
-use runner_core::requirement::Requirement;
-use runner_core::stored_key::{self, KeyError, LaterKey, OWN_PREFIX};
 
 use super::bolt::{Database, Direction, ReadAt};
 use super::contents::{ContentsError, entries};

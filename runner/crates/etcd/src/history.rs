@@ -2,7 +2,7 @@
 
 use etcd_client::{Compare, CompareOp, DeleteOptions, GetOptions, Txn, TxnOp};
 use runner_core::cluster::Result;
-use runner_core::history::{ClusterHistory, HistoryWrite};
+use runner_core::cluster::history::{ClusterHistory, HistoryWrite};
 
 use super::{EtcdCluster, READ_TIMEOUT};
 

@@ -15,12 +15,12 @@ use tokio::time::{Instant, timeout};
 
 use connect::Target;
 use peer_port::Newcomer;
+use runner_core::cluster::history::{ClusterHistory, HistoryWrite};
+use runner_core::cluster::metrics::{Scrape, Series};
+use runner_core::cluster::policy_keys::PolicyKeys;
 use runner_core::cluster::{
     Cluster, ClusterError, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result,
 };
-use runner_core::history::{ClusterHistory, HistoryWrite};
-use runner_core::metrics::{Scrape, Series};
-use runner_core::policy_keys::PolicyKeys;
 use runner_tls::{ClientTls, LoadedTls, TlsError};
 use user::User;
 

@@ -21,9 +21,9 @@ use tokio::time::sleep;
 use super::{CHANGE_TIMEOUT, EtcdCluster, READ_TIMEOUT};
 use crate::lease;
 use runner_core::clock;
-use runner_core::cluster::{ClusterError, Reason, Result};
-use runner_core::pipeline::{JoinLock, Queue};
-use runner_core::stored_key::{self, KeyError};
+use runner_core::cluster::stored_key::KeyError;
+use runner_core::cluster::{ClusterError, Reason, Result, stored_key};
+use runner_core::ports::{JoinLock, Queue};
 
 /// How long the key of a dead run remains. Long enough to survive an election (1 s by default, and an election extends
 /// leases) and a lost connection; short enough that the next run does not wait long. etcd checks leases every 500 ms.

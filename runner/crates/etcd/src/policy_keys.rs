@@ -2,9 +2,9 @@
 
 use etcd_client::{Compare, CompareOp, GetOptions, Txn, TxnOp};
 use runner_core::cluster::Result;
-use runner_core::history::HistoryWrite;
-use runner_core::policy_keys::PolicyKeys;
-use runner_core::requirement::Requirement;
+use runner_core::cluster::history::HistoryWrite;
+use runner_core::cluster::policy_keys::PolicyKeys;
+use runner_core::cluster::requirement::Requirement;
 
 use super::{CHANGE_TIMEOUT, EtcdCluster, READ_TIMEOUT, history};
 

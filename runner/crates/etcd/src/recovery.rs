@@ -8,11 +8,11 @@ use async_trait::async_trait;
 use etcd_client::{
     AlarmAction, AlarmOptions, AlarmType, Channel, Client, Compare, CompareOp, ConnectOptions, GetOptions, Txn, TxnOp,
 };
-use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Reason, Result};
+use runner_core::cluster::history::HistoryWrite;
+use runner_core::cluster::policy_keys::PolicyKeys;
+use runner_core::cluster::stored_key::{KeyError, show_key};
+use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Reason, Result, stored_key};
 use runner_core::diagnosis::{OldMembers, Origin, OriginsError, RecoveryClient};
-use runner_core::history::HistoryWrite;
-use runner_core::policy_keys::PolicyKeys;
-use runner_core::stored_key::{self, KeyError, show_key};
 use tokio::time::timeout;
 use tonic::transport::Endpoint;
 

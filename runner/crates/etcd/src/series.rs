@@ -1,7 +1,7 @@
 //! Reads any series from a metrics page in Prometheus' text format.
 
 use prometheus_parse::Labels;
-use runner_core::metrics::{Reading, Scrape, Series};
+use runner_core::cluster::metrics::{Reading, Scrape, Series};
 
 use super::samples::{SERVER_ID, Samples};
 

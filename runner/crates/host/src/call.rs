@@ -25,9 +25,10 @@ use super::zones::Zones;
 use super::{fault, wasi};
 use runner_config::capabilities::CapabilityProvider;
 use runner_core::clock;
+use runner_core::cluster::metrics::Measurement;
 use runner_core::event::{EventSink, Usage};
-use runner_core::metrics::Measurement;
-use runner_core::pipeline::{FaultKind, PluginFault};
+use runner_core::policy::PluginFault;
+use runner_core::terms::FaultKind;
 
 /// What is needed to call a plugin in any role.
 pub(super) struct Callee {

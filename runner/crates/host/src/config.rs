@@ -4,7 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use runner_config::grants::Grants;
-use runner_core::pipeline::{FailurePolicy, Mode, Waiver};
+use runner_core::policy::Waiver;
+use runner_core::terms::{FailurePolicy, Mode};
 use serde_json::Value;
 
 use super::builtin::Builtin;

@@ -7,7 +7,7 @@ use wasmtime_wasi::I32Exit;
 use super::limits::{Hit, Limits};
 use super::state::Ctx;
 use super::text;
-use runner_core::pipeline::FaultKind;
+use runner_core::terms::FaultKind;
 
 /// wasmtime has no types for these two errors, so their text is compared. A test of each fails if the text changes.
 const HANDLES_EXCEEDED: &str = "store handle limit exceeded";

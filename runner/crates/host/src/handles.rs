@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use runner_core::cluster::{AlarmKind, MemberId, MemberView, View};
-use runner_core::pipeline::{Newcomer, Sample};
+use runner_core::policy::{Newcomer, Sample};
 
 /// A guest's handle to the cluster.
 pub struct ClusterHandle(pub(crate) Arc<View>);

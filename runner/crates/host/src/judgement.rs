@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use runner_config::capabilities::HostResponse;
-use runner_core::change::{Change, ChangeKind, Triggers};
+use runner_core::cluster::metrics::{Measurement, MetricQueries};
 use runner_core::cluster::{MemberId, View};
 use runner_core::code::Code;
 use runner_core::event::Event;
-use runner_core::metrics::{Measurement, MetricQueries};
-use runner_core::pipeline::{FaultKind, Finding, Newcomer, PluginFinding, Sample, Verdict};
-use runner_core::terms::Severity;
+use runner_core::policy::change::{Change, ChangeKind, Triggers};
+use runner_core::policy::{Newcomer, Sample, Verdict};
+use runner_core::terms::{FaultKind, Severity};
+use runner_core::{Finding, PluginFinding};
 
 use super::bindings::exports::runner::plugin::{health_check, promotion};
 use super::call::Called;

@@ -3,7 +3,7 @@
 //!
 //! A plugin sees facts and returns verdicts. Its imports are what it asks for, and nothing else is linked. Each call
 //! runs in a fresh instance, and whatever the guest does wrong ends as a typed
-//! [`PluginFault`](runner_core::pipeline::PluginFault).
+//! [`PluginFault`](runner_core::policy::PluginFault).
 
 pub use about::About;
 pub use builtin::Builtin;

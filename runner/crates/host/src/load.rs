@@ -27,21 +27,21 @@ use super::record::{Identity, Question};
 use super::redact::Redactor;
 use super::requests::Permission;
 use super::role::Role;
-use super::roles::description_role;
-use super::roles::{Exports, configuration_role};
+use super::roles::{Exports, configuration_role, description_role};
 use super::source::{self, Bytes, PluginSource};
 use super::state::Subject;
 use super::text::MAX_TEXT;
 use super::zones::{self, Zones};
 use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
 use runner_config::grants::Capability;
-use runner_core::Problem;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::text::one_line;
 
 use super::setting_problem::SettingProblem;
 use super::{mistakes, wasi};
-use runner_core::pipeline::{FailurePolicy, FaultKind, Finding, Mode, Waiver};
+use runner_core::policy::Waiver;
+use runner_core::terms::{FailurePolicy, FaultKind, Mode};
+use runner_core::{Finding, Problem};
 
 /// A loaded plugin, ready to be asked.
 pub(super) struct Plugin {

@@ -9,7 +9,7 @@ use super::setting_problem::SettingProblem;
 use super::text;
 use runner_config::grants::Capability;
 use runner_core::message::Message;
-use runner_core::pipeline::PluginFault;
+use runner_core::policy::PluginFault;
 use runner_core::{Problem, message, runner};
 
 /// The contract version that this runner speaks, as messages show it.

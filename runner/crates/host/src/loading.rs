@@ -10,7 +10,8 @@ use runner_config::capabilities::CapabilityProvider;
 use runner_core::Problem;
 use runner_core::event::{EventSink, Usage};
 use runner_core::message::Message;
-use runner_core::pipeline::{Answer, FailurePolicy, FaultKind, Mode, PluginFault};
+use runner_core::policy::{Answer, PluginFault};
+use runner_core::terms::{FailurePolicy, FaultKind, Mode};
 use tokio::sync::Semaphore;
 use tokio_util::task::AbortOnDropHandle;
 

@@ -1,9 +1,8 @@
 //! The problems with which a plugin still loads. A mistake refuses each change but a repair, and a doubt is only a warning.
 
 use runner_config::grants::Grants;
-use runner_core::Problem;
 use runner_core::code::Code;
-use runner_core::pipeline::Finding;
+use runner_core::{Finding, Problem};
 
 use super::setting_problem::SettingProblem;
 

@@ -1,6 +1,6 @@
 //! The facts that plugins read by name. `plugins/facts/src/schema.rs` declares each of them for rules.
 
-use runner_core::change::{Change, ChangeContext, Participant};
+use runner_core::policy::change::{Change, ChangeContext, Participant};
 use serde_json::{Value, json};
 
 type ReadFact = fn(&Change, &ChangeContext) -> Value;

@@ -23,13 +23,15 @@ use super::state::Subject;
 use super::told::{News, Told};
 use super::{load_error, mistakes};
 use runner_config::grants::{Capability, Grants};
-use runner_core::Problem;
-use runner_core::call_facts::CallFacts;
-use runner_core::change::{Change, ChangeContext, Notice, Occasion, Triggers};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, Usage};
-use runner_core::pipeline::{Answer, FaultKind, Mode, Newcomer, PluginFault, PluginFinding, Readiness, Sample, Verdict};
-use runner_core::summary::{PluginEntry, UnusablePlugin};
+use runner_core::policy::call_facts::CallFacts;
+use runner_core::policy::change::{Change, ChangeContext, Notice, Occasion, Triggers};
+use runner_core::policy::summary::{PluginEntry, UnusablePlugin};
+use runner_core::policy::{Answer, Newcomer, PluginFault, Sample, Verdict};
+use runner_core::ports::Readiness;
+use runner_core::terms::{FaultKind, Mode};
+use runner_core::{PluginFinding, Problem};
 
 /// The least time between two questions to a plugin that has approved and may ask a server.
 const SERVER_POLL_INTERVAL: Duration = Duration::from_secs(1);

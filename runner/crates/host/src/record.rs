@@ -15,10 +15,11 @@ use super::role::Role;
 use super::setting_problem::SettingProblem;
 use runner_config::capabilities::{HostError, HostRequest, HostResponse};
 use runner_config::grants::Grants;
-use runner_core::change::{Change, ChangeContext};
+use runner_core::PluginFinding;
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::Usage;
-use runner_core::pipeline::{Newcomer, PluginFault, PluginFinding, Sample, Verdict};
+use runner_core::policy::change::{Change, ChangeContext};
+use runner_core::policy::{Newcomer, PluginFault, Sample, Verdict};
 
 /// A question to a plugin.
 #[derive(Clone, Debug)]

@@ -12,7 +12,8 @@ use url::Url;
 use super::credentials::Found;
 use super::setting_problem::SettingProblem;
 use super::text::{MAX_NAME, MAX_PATH, MAX_TEXT};
-use runner_core::pipeline::{PluginFinding, Verdict};
+use runner_core::PluginFinding;
+use runner_core::policy::Verdict;
 use runner_core::text::one_line;
 
 /// The secrets of one call. Clones share them, because the guest's output takes several ways.

@@ -25,8 +25,8 @@ use super::wasi;
 use runner_config::capabilities::CapabilityProvider;
 use runner_config::grants::{Capability, Grants};
 use runner_core::Problem;
-use runner_core::change::{Change, ChangeContext};
 use runner_core::event::EventSink;
+use runner_core::policy::change::{Change, ChangeContext};
 
 /// A compiled component that is asked outside of any run.
 pub struct StandalonePlugin {

@@ -14,8 +14,8 @@ use super::requests::{Permission, Requests};
 use super::wasi_http::OpenRequests;
 use super::wasi_random::Randomness;
 use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse};
-use runner_core::change::{Change, ChangeContext};
-use runner_core::metrics::Measurement;
+use runner_core::cluster::metrics::Measurement;
+use runner_core::policy::change::{Change, ChangeContext};
 
 /// The state of one call.
 pub(super) struct Ctx {

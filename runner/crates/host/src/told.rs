@@ -4,8 +4,8 @@
 use std::collections::HashMap;
 
 use parking_lot::Mutex;
-use runner_core::change::{Change, Notice, Occasion};
 use runner_core::event::{Event, EventKind};
+use runner_core::policy::change::{Change, Notice, Occasion};
 use runner_core::terms::RunKind;
 
 /// The last news that each notifier has taken about each member.
@@ -80,8 +80,8 @@ fn drop_digits(text: &str) -> String {
 mod tests {
     use std::time::Duration;
 
-    use runner_core::change::Participant;
-    use runner_core::pipeline::Outcome;
+    use runner_core::policy::change::Participant;
+    use runner_core::terms::Outcome;
 
     use super::*;
 

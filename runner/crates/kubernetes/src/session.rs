@@ -12,7 +12,7 @@ use super::nodes::{Nodes, mark_with};
 use super::progress::ProgressReporter;
 use super::{Api, Names, WarningLog};
 use runner_core::event::EventSink;
-use runner_core::pipeline::Platform;
+use runner_core::ports::Platform;
 
 /// How long an API that does not answer may hold up the end of a run: one request, and a little more.
 const PATIENCE: Duration = Duration::from_secs(4);

@@ -9,8 +9,8 @@ use runner_core::code::Code;
 use runner_core::message::Message;
 
 use super::ApiError;
+use runner_core::Finding;
 use runner_core::event::{Event, EventSink};
-use runner_core::pipeline::Finding;
 
 /// Emits warnings to a run's event sink, each only once.
 #[derive(Clone)]

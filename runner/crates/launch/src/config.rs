@@ -10,7 +10,7 @@ use super::data_dir::{self, Directories, wal_dir};
 use super::flags::{self, WAL_DIR};
 use super::{PodPatch, refuse};
 use runner_core::Problem;
-use runner_core::pipeline::{DEFAULT_ELECTION_TIMEOUT, DEFAULT_MAX_LEARNERS};
+use runner_core::ports::{DEFAULT_ELECTION_TIMEOUT, DEFAULT_MAX_LEARNERS};
 use runner_tls::ClientTls;
 
 /// The configuration of a member that a launcher starts itself.

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use super::{blocking, refuse};
 use crate::wal::{self, WalError};
 use runner_core::Problem;
-use runner_core::pipeline::{DataDir, Identity};
+use runner_core::ports::{DataDir, Identity};
 
 pub use archive::format_archive_time;
 pub(super) use archive::{Vacancy, archive, archive_at, find_archives};

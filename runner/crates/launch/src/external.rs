@@ -9,13 +9,13 @@ use runner_core::message::Message;
 use super::data_dir::Directories;
 use super::flags::{self, Flag, FlagInput};
 use super::{EtcdVersion, ExternalConfig, data_dir, host_names};
-use runner_core::Problem;
 use runner_core::cluster::{Member, MemberId};
-use runner_core::pipeline::{
-    DEFAULT_ELECTION_TIMEOUT, DEFAULT_MAX_LEARNERS, DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec,
-    Running, Started,
+use runner_core::ports::{
+    DEFAULT_ELECTION_TIMEOUT, DEFAULT_MAX_LEARNERS, DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running,
+    Started,
 };
 use runner_core::text::quote_for_shell;
+use runner_core::{Finding, Problem};
 
 /// Tells the operator what to do, in several lines.
 pub type Announce = Box<dyn Fn(String) + Send + Sync>;

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::{MemberConfig, MemberTls, refuse};
 use runner_core::Problem;
-use runner_core::pipeline::MemberSpec;
+use runner_core::ports::MemberSpec;
 
 pub use known::{has_flag, has_gate};
 pub(super) use owned::owned;

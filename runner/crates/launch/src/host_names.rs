@@ -11,8 +11,9 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::listens_here;
+use runner_core::Finding;
 use runner_core::cluster::Member;
-use runner_core::pipeline::{Finding, Severity};
+use runner_core::terms::Severity;
 
 /// Long enough for the second name server: the resolver waits 5 s for the first.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(7);

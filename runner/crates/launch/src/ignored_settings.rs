@@ -7,8 +7,8 @@ use std::path::Path;
 
 use super::kubeadm::shell;
 use super::{MemberConfig, flags};
+use runner_core::Finding;
 use runner_core::code::Code;
-use runner_core::pipeline::Finding;
 
 /// The hint for one of etcd's own configuration files.
 pub(super) const ETCD_FILE_HINT: &str = "runner does not read etcd's own files: give each setting that the members share as \

@@ -3,8 +3,8 @@
 //! Only the leader compacts, and each member enforces its own limits. So a cluster loses a setting with the last member that has it.
 
 use jiff::SignedDuration;
+use runner_core::Finding;
 use runner_core::code::Code;
-use runner_core::pipeline::Finding;
 
 use crate::{MemberConfig, flags, has_flag};
 

@@ -10,7 +10,7 @@ use crate::{
     MemberConfig, ProcessLauncher, StaticPodLauncher, SystemdLauncher, blocking, data_dir, mark, process_table, url,
 };
 use runner_core::cluster::MemberId;
-use runner_core::pipeline::{DataDir, Guarded, Identity, Launcher, MemberSpec};
+use runner_core::ports::{DataDir, Guarded, Identity, Launcher, MemberSpec};
 use runner_core::{Problem, message, runner};
 
 pub use bootstrap::PodRestart;

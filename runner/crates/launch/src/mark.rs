@@ -2,7 +2,7 @@
 //! and for which member.
 
 use runner_core::cluster::MemberId;
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 /// The beginning of the line.
 pub(super) const MARK: &str = "# Written by runner for the etcd member ";

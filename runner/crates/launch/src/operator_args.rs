@@ -9,7 +9,7 @@ use super::flags::{self, FlagInput, METRICS, OUTPUTS, owned};
 use super::url::{self, Listen, listens_here};
 use super::{MemberConfig, refuse};
 use runner_core::Problem;
-use runner_core::pipeline::MemberSpec;
+use runner_core::ports::MemberSpec;
 
 /// Where an argument is from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

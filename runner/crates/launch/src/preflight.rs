@@ -8,7 +8,7 @@ use super::flags::Flag;
 use super::url::{self, Listen};
 use super::{MemberConfig, ProcessConfig, data_dir, flags, mounts, refuse};
 use runner_core::Problem;
-use runner_core::pipeline::MemberSpec;
+use runner_core::ports::MemberSpec;
 
 /// The hint for a member whose certificates are not where runner looks for them.
 pub const MEMBER_FILES_HINT: &str = "give the member's files under any name with --trusted-ca-file, --cert-file and \

@@ -21,8 +21,8 @@ use super::program::EtcdProgram;
 use super::version::EtcdVersion;
 use super::{ProcessConfig, blocking, data_dir, host_names, log, preflight, refuse};
 use runner_core::cluster::{Member, MemberId};
-use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
-use runner_core::{Problem, message};
+use runner_core::ports::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::{Finding, Problem, message};
 
 /// How many of the member's last log lines are reported.
 const LAST_WORDS: usize = 20;

@@ -26,7 +26,7 @@ use super::data_dir::{Directories, locks, wal_dir};
 use super::flags::{self, WAL_DIR};
 use super::{process_proof, refuse};
 use runner_core::Problem;
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 /// The environment variable that runner sets for a member that it starts. Before the member has a write-ahead log,
 /// nothing else tells a later runner whose process it is.

@@ -5,8 +5,7 @@
 use super::config::{DEFAULT_QUOTA, QUOTA};
 use super::{MemberConfig, PodPatch, flags};
 use runner_core::code::Code;
-use runner_core::human;
-use runner_core::pipeline::Finding;
+use runner_core::{Finding, human};
 
 /// The `--quota-backend-bytes` that a new member should have, if it is known.
 #[derive(Clone, Copy, Debug)]

@@ -2,7 +2,8 @@
 
 use runner_config::kubeadm::{ClusterDocument, Notice};
 use runner_core::code::Code;
-use runner_core::pipeline::{Failure, Finding, Outcome};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, Finding};
 use runner_kubernetes::{Api, ApiError, cluster_configuration, cluster_configuration_with_retries};
 
 /// Where kubeadm keeps the cluster's configuration, for messages.

@@ -4,8 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_config::policy::Backup;
-use runner_core::pipeline::Backups;
-use runner_core::workflow::chain_backups;
+use runner_core::ports::{Backups, chain_backups};
 use runner_database::BackupFolder;
 use runner_etcd::EtcdCluster;
 

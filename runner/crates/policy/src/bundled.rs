@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use runner_config::policy::PolicyFile;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_host::{Builtin, MAX_SIZE};
 use runner_supply::{self as supply, Entry, PolicyFiles, Store, is_below_folder};
 

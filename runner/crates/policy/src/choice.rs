@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use runner_config::policy::{self, Backup, PolicyFile, Watch};
-use runner_core::change::Labels;
-use runner_core::pipeline::{Failure, FailurePolicy, RunLimits};
-use runner_core::requirement::AppliedPolicy;
-use runner_core::summary::StandingPolicy;
-use runner_core::terms::Word as _;
-use runner_core::user_file;
+use runner_core::cluster::requirement::AppliedPolicy;
+use runner_core::pipeline::RunLimits;
+use runner_core::policy::change::Labels;
+use runner_core::policy::summary::StandingPolicy;
+use runner_core::terms::{FailurePolicy, Word as _};
+use runner_core::{Failure, user_file};
 use runner_host::Told;
 use serde::{Deserialize, Serialize};
 

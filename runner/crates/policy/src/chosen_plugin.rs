@@ -4,9 +4,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use runner_config::grants::Grants;
-use runner_core::change::{ChangeKind, Triggers};
-use runner_core::metrics::MetricQueries;
-use runner_core::pipeline::{Failure, FailurePolicy, Mode, Waiver};
+use runner_core::Failure;
+use runner_core::cluster::metrics::MetricQueries;
+use runner_core::policy::Waiver;
+use runner_core::policy::change::{ChangeKind, Triggers};
+use runner_core::terms::{FailurePolicy, Mode};
 use runner_host::{Builtin, Embedded, EntryTerms, Limits, PluginConfig, PluginSource, Role};
 use runner_supply::Resolved;
 use serde::{Deserialize, Serialize};

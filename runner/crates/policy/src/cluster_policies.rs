@@ -10,11 +10,10 @@ use std::time::Duration;
 use runner_config::grants::Grants;
 use runner_config::policy::{Diagnostic, HumanDuration, MAX_SIZE, PolicyFile, Spec, Timeouts, Watch};
 use runner_config::trust::SecretName;
+use runner_core::cluster::policy_keys::{PolicyKeys, StoredPolicy, refuse_stored};
+use runner_core::cluster::requirement::{AppliedPolicy, PolicyId};
 use runner_core::message::Message;
-use runner_core::pipeline::Failure;
-use runner_core::policy_keys::{PolicyKeys, StoredPolicy, refuse_stored};
-use runner_core::requirement::{AppliedPolicy, PolicyId};
-use runner_core::{message, runner, user_file};
+use runner_core::{Failure, message, runner, user_file};
 use runner_host::{Builtin, Limits};
 
 use super::chosen_plugin::ChosenPlugin;

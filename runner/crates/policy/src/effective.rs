@@ -7,7 +7,10 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use runner_config::policy::{self, PolicyFile, Spec, Watch};
-use runner_core::pipeline::{Failure, FailurePolicy, Gate, RunLimits};
+use runner_core::Failure;
+use runner_core::pipeline::RunLimits;
+use runner_core::policy::Gate;
+use runner_core::terms::FailurePolicy;
 use serde::{Deserialize, Serialize};
 
 use super::chosen_plugin::ChosenPlugin;

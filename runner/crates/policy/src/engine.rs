@@ -4,18 +4,18 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use futures::future::join_all;
-use runner_core::Problem;
-use runner_core::call_facts::CallFacts;
-use runner_core::change::{Change, ChangeKind, Notice};
+use runner_core::cluster::policy_keys::StoredEntry;
 use runner_core::cluster::{MemberId, View};
 use runner_core::code::Code;
 use runner_core::event::Event;
-use runner_core::pipeline::{
-    Answer, Failure, Finding, Mode, Newcomer, PluginFinding, PolicyEngine, PolicyUpdate, Readiness, Refreshed, RunPlan,
-    Sample, Verdict,
-};
-use runner_core::policy_keys::StoredEntry;
-use runner_core::summary::PolicySummary;
+use runner_core::pipeline::RunPlan;
+use runner_core::policy::call_facts::CallFacts;
+use runner_core::policy::change::{Change, ChangeKind, Notice};
+use runner_core::policy::summary::PolicySummary;
+use runner_core::policy::{Answer, Newcomer, Sample, Verdict};
+use runner_core::ports::{PolicyEngine, PolicyUpdate, Readiness, Refreshed};
+use runner_core::terms::Mode;
+use runner_core::{Failure, Finding, PluginFinding, Problem};
 
 use crate::backups::open_backups;
 use crate::choice::NodePolicy;

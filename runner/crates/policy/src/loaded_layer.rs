@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use runner_core::change::{Change, ChangeKind};
-use runner_core::pipeline::{Failure, Mode};
-use runner_core::requirement::AppliedPolicy;
-use runner_core::summary::PluginEntry;
+use runner_core::Failure;
+use runner_core::cluster::requirement::AppliedPolicy;
+use runner_core::policy::change::{Change, ChangeKind};
+use runner_core::policy::summary::PluginEntry;
+use runner_core::terms::Mode;
 use runner_host::Plugins;
 
 use crate::choice::{NodePolicy, PluginInput};

@@ -1,10 +1,12 @@
 //! Calls notifiers outside of a run: for a watcher's news, a recovery, or a change of the cluster's policies.
 
-use runner_core::call_facts::CallFacts;
-use runner_core::change::{Change, Occasion};
+use runner_core::Failure;
+use runner_core::cluster::requirement::PolicyId;
 use runner_core::event::Event;
-use runner_core::pipeline::{Failure, PolicyEngine as _, Timeouts};
-use runner_core::requirement::PolicyId;
+use runner_core::pipeline::Timeouts;
+use runner_core::policy::call_facts::CallFacts;
+use runner_core::policy::change::{Change, Occasion};
+use runner_core::ports::PolicyEngine as _;
 use runner_host::Role;
 use tokio::time::timeout;
 

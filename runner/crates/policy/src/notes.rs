@@ -1,9 +1,10 @@
 //! What a run says about its policy before it begins: which one applies, and what is not asked.
 
-use runner_core::change::ChangeKind;
+use runner_core::Finding;
+use runner_core::cluster::requirement::AppliedPolicy;
 use runner_core::code::Code;
-use runner_core::pipeline::{Finding, Severity};
-use runner_core::requirement::AppliedPolicy;
+use runner_core::policy::change::ChangeKind;
+use runner_core::terms::Severity;
 
 use crate::choice::NodePolicy;
 use crate::chosen_plugin::ChosenPlugin;

@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 
 use runner_config::grants::{Grants, SecretSource};
 use runner_config::policy::{self, Diagnostic, PolicyFile};
-use runner_core::pipeline::{Failure, Waiver};
-use runner_core::requirement::PolicyId;
+use runner_core::Failure;
+use runner_core::cluster::requirement::PolicyId;
+use runner_core::policy::Waiver;
 use runner_host as plugins;
 use runner_host::Limits;
 use runner_supply::{Digest, Resolved, Store};

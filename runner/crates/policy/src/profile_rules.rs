@@ -6,9 +6,9 @@ use std::sync::Arc;
 use runner_config::grants::Grants;
 use runner_config::policy::{self, Diagnostic, HumanDuration, PolicyFile};
 use runner_config::profile::{Profile, ProfileFile};
-use runner_core::pipeline::{Failure, FailurePolicy, Mode};
-use runner_core::requirement::PolicyId;
-use runner_core::{message, runner};
+use runner_core::cluster::requirement::PolicyId;
+use runner_core::terms::{FailurePolicy, Mode};
+use runner_core::{Failure, message, runner};
 use runner_host as plugins;
 use runner_supply::{Digest, Store};
 

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use runner_core::change::InitiatorKind;
 use runner_core::code::Code;
 use runner_core::message::{Message, Renderer};
-use runner_core::pipeline::Finding;
+use runner_core::policy::change::InitiatorKind;
 use runner_core::text::one_line;
-use runner_core::{Problem, message, runner};
+use runner_core::{Finding, Problem, message, runner};
 use serde_json::{Value, json};
 
 use crate::MAX_LINE_CHARS;

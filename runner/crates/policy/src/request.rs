@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use runner_config::policy::Spec;
-use runner_core::change::Labels;
+use runner_core::policy::change::Labels;
 
 use super::effective::WatchFlags;
 use super::policy_source::PolicySource;

@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 
 use runner_config::policy::Plugin;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_supply::{self as supply, Resolved, Store};
 
 use super::builtins;

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use runner_core::code::Code;
-use runner_core::message;
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Finding, JournalState};
+use runner_core::pipeline::JournalState;
+use runner_core::{Failure, Finding, message};
 use runner_host::{Builtin, digest_of};
 
 use crate::choice::NodePolicy;

@@ -3,10 +3,11 @@
 //! This node's policy comes first. The cluster's policies only tighten it, so no flag reaches them.
 
 use runner_config::policy::{Backup, Watch};
-use runner_core::pipeline::{Failure, RunLimits};
-use runner_core::policy_keys::StoredEntry;
-use runner_core::requirement::AppliedPolicy;
-use runner_core::summary::PluginEntry;
+use runner_core::Failure;
+use runner_core::cluster::policy_keys::StoredEntry;
+use runner_core::cluster::requirement::AppliedPolicy;
+use runner_core::pipeline::RunLimits;
+use runner_core::policy::summary::PluginEntry;
 use runner_host::PluginConfig;
 use runner_supply::ProgressFn;
 

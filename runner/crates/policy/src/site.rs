@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use runner_capabilities::{HostContext, SystemProvider};
-use runner_core::change::PolicyInput;
 use runner_core::event::EventSink;
 use runner_core::message::Message;
+use runner_core::policy::change::PolicyInput;
 use runner_etcd::EtcdCluster;
 use runner_host::{Loading, Recorder};
 use runner_kubernetes::NodeReader;

@@ -4,8 +4,8 @@
 //! the named policies, so that a watcher which is only to alert inherits no `replaceLost`.
 
 use runner_config::policy::{Gate, PolicyFile, Spec, Watch};
-use runner_core::pipeline::Mode;
-use runner_core::summary::StandingPolicy;
+use runner_core::policy::summary::StandingPolicy;
+use runner_core::terms::Mode;
 
 use super::choice::add_plugins;
 use super::chosen_plugin::ChosenPlugin;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_supply::Store;
 
 use crate::defaults::Defaults;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use runner_core::pipeline::Failure;
-use runner_core::policy_keys::{StoredEntry, StoredPolicy};
+use runner_core::Failure;
+use runner_core::cluster::policy_keys::{StoredEntry, StoredPolicy};
 use runner_supply::ProgressFn;
 use tokio::time::Instant;
 

@@ -1,10 +1,10 @@
 //! Shows each policy that a cluster stores, and whether this node is ready to obey it. Fetches nothing.
 
 use jiff::Timestamp;
+use runner_core::cluster::policy_keys::{PolicyKeys, StoredEntry};
+use runner_core::cluster::requirement::PolicyId;
 use runner_core::message::{Message, Renderer};
-use runner_core::policy_keys::{PolicyKeys, StoredEntry};
-use runner_core::requirement::PolicyId;
-use runner_core::summary::Author;
+use runner_core::policy::summary::Author;
 use runner_core::text::{one_line, quote_for_shell};
 use runner_core::{message, runner};
 use serde::Serialize;

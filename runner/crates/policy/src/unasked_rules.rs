@@ -1,6 +1,6 @@
 //! Finds out which changes a loaded plugin judges, and warns of rules that no change reaches.
 
-use runner_core::change::ChangeKind;
+use runner_core::policy::change::ChangeKind;
 use runner_host::{Description, Input, Role};
 
 use crate::chosen_plugin::ChosenPlugin;

@@ -7,9 +7,8 @@ use std::cmp::Reverse;
 use runner_core::cluster::{Alarm, AlarmKind, quorum};
 use runner_core::code::Code;
 use runner_core::diagnosis::{Fact, Presence, USUAL_BUMP, choose_bump_above};
-use runner_core::pipeline::Failure;
 use runner_core::text::quote_for_shell;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 
 use crate::Request;
 use crate::advice::{STOP_OTHERS_HINT, join_labels};

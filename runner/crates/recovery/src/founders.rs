@@ -9,7 +9,7 @@ use itertools::Itertools as _;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use runner_core::cluster::{Member, MemberId};
 use runner_core::diagnosis::Fact;
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 /// The most sets of members that are tried. Beside five listed members, that finds two founders among 63 removed ones.
 const MAX_SETS: usize = 1 << 16;

@@ -7,11 +7,12 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::cluster::Cluster as _;
+use runner_core::cluster::history::HistoryEntry;
 use runner_core::diagnosis::{Fence, Position};
-use runner_core::history::HistoryEntry;
-use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Running};
-use runner_core::serving::{AtRefusal, wait_until_serving};
-use runner_core::{Problem, message, runner};
+use runner_core::pipeline::Interrupt;
+use runner_core::pipeline::serving::{AtRefusal, wait_until_serving};
+use runner_core::ports::{Identity, MemberSpec, Running};
+use runner_core::{Failure, Problem, message, runner};
 use runner_database::stored::Recoveries;
 use runner_etcd::EtcdCluster;
 use runner_etcd::claim::Claim;

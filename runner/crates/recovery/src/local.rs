@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use runner_core::cluster::Member;
 use runner_core::diagnosis::{Holdings, Lineage, Position, RecoveryClient};
-use runner_core::pipeline::{DataDir, Identity, MemberSpec, RunPlan};
+use runner_core::pipeline::RunPlan;
+use runner_core::ports::{DataDir, Identity, MemberSpec};
 use runner_database::stored;
 use runner_etcd::EtcdCluster;
 use runner_launch::Installation;

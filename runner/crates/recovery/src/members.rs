@@ -2,7 +2,8 @@
 
 use runner_core::cluster::Member;
 use runner_core::diagnosis::{Survey, Witness, make_entry};
-use runner_core::pipeline::{Identity, RunPlan};
+use runner_core::pipeline::RunPlan;
+use runner_core::ports::Identity;
 
 /// What this node knows of its cluster, besides its member's database.
 #[derive(Clone, Debug, Default)]

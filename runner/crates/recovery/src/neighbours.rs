@@ -10,9 +10,8 @@ use runner_core::diagnosis::{
     Command, Encounter, OriginsError, RecoveryClient, Relation, Survey, Verdict, Witness, decide, relate,
 };
 use runner_core::message::Message;
-use runner_core::pipeline::Failure;
 use runner_core::text::quote_for_shell;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 
 use crate::StoredMember;
 

@@ -5,15 +5,16 @@ use std::time::Duration;
 use futures::future::join_all;
 use runner_core::cluster::Member;
 use runner_core::diagnosis::{Fence, Origin, Presence, Separation};
-use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
-use runner_core::terms::Step;
+use runner_core::pipeline::Interrupt;
+use runner_core::ports::Identity;
+use runner_core::terms::{Outcome, Step};
 
 use crate::advice::suggest_own_database;
 use crate::decision::{Case, refuse_rival};
 use crate::node::StoredData;
 use crate::situation::{Inquiry, Situation};
 use crate::{Clues, Host, LocalMember, Recovery, RecoveryJournal, separation};
-use runner_core::{Problem, message, runner};
+use runner_core::{Failure, Problem, message, runner};
 
 /// One attempt to prepare a recovery's data.
 pub(crate) struct Preparation<'a> {

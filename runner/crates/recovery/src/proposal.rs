@@ -4,9 +4,8 @@ use runner_core::cluster::Member;
 use runner_core::code::Code;
 use runner_core::diagnosis::Separation;
 use runner_core::message::Message;
-use runner_core::pipeline::Failure;
 use runner_core::text::one_line;
-use runner_core::{Problem, clock};
+use runner_core::{Failure, Problem, clock};
 use runner_database::stored::Recoveries;
 
 use crate::advice::LOGIN_HINT;

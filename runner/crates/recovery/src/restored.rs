@@ -9,8 +9,9 @@ use runner_core::diagnosis::{
     relate, suggest_recovery_above,
 };
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Identity, RunPlan};
-use runner_core::{message, runner};
+use runner_core::pipeline::RunPlan;
+use runner_core::ports::Identity;
+use runner_core::{Failure, message, runner};
 use runner_launch::Installation;
 use runner_launch::recovery::Staging;
 

@@ -6,10 +6,10 @@ use std::fs::File;
 use std::path::Path;
 
 use runner_core::cluster::ClusterError;
-use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry};
+use runner_core::cluster::history::{ClusterHistory, EntryKind, HistoryEntry};
+use runner_core::cluster::policy_keys::PolicyKeys;
+use runner_core::cluster::requirement::{PolicyId, Requirement};
 use runner_core::message::Message;
-use runner_core::policy_keys::PolicyKeys;
-use runner_core::requirement::{PolicyId, Requirement};
 use runner_core::{message, runner};
 use runner_database::stored;
 use runner_launch::Installation;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use runner_core::cluster::history::{HistoryEntry, MemberRole};
 use runner_core::cluster::{Member, MemberId, quorum};
 use runner_core::diagnosis::{Fence, LeftBehind, Origin, Separation, USUAL_BUMP};
-use runner_core::history::{HistoryEntry, MemberRole};
 
 use crate::Request;
 use crate::founders::derive_cluster_id;

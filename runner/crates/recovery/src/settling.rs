@@ -1,10 +1,10 @@
 //! Makes a recovered member that serves reads fit for clients: it must take writes, too.
 
+use runner_core::cluster::history::{ClusterHistory, EntryKind, HistoryEntry, Members, Scope};
 use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Member, MemberId, Reason, advice};
 use runner_core::diagnosis::Origin;
-use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, Members, Scope};
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::{etcdctl, message, runner};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, etcdctl, message, runner};
 
 use crate::advice::name_alarm;
 use crate::{Host, LocalMember, Recovery, restored_policies};

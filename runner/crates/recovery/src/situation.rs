@@ -8,9 +8,9 @@ use runner_core::cluster::{Alarm, Member, MemberId, MemberList, MemberStatus};
 use runner_core::code::Code;
 use runner_core::diagnosis::{Fact, Lineage, Origin, Position, Presence, Relation, Survey, make_entry, relate};
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Identity};
+use runner_core::ports::Identity;
 use runner_core::text::quote_for_shell;
-use runner_core::{Problem, message, runner};
+use runner_core::{Failure, Problem, message, runner};
 use runner_database::stored::Recoveries;
 use tokio::time::{Instant, sleep};
 

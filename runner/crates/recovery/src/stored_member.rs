@@ -2,7 +2,8 @@
 
 use runner_core::cluster::{Member, MemberId};
 use runner_core::diagnosis::{Holdings, Lineage, make_entry};
-use runner_core::pipeline::{Identity, RunPlan};
+use runner_core::pipeline::RunPlan;
+use runner_core::ports::Identity;
 
 use crate::Recovery;
 

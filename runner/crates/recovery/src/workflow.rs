@@ -6,10 +6,11 @@ use std::time::Duration;
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::{Fact, Presence};
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome};
-use runner_core::terms::Step;
+use runner_core::pipeline::Interrupt;
+use runner_core::ports::Identity;
+use runner_core::terms::{Outcome, Step};
 use runner_core::text::quote_for_shell;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 use runner_launch::recovery::format_archive_time;
 
 use crate::decision::Case;

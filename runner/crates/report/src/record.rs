@@ -15,7 +15,7 @@ use super::text::shape;
 use runner_core::cluster::MemberId;
 use runner_core::cluster::oracle::Forecast;
 use runner_core::event::{Event, EventKind, EventSink, Progress, Usage};
-use runner_core::summary::Author;
+use runner_core::policy::summary::Author;
 use runner_core::terms::{self, Outcome, RunKind, Severity, VerdictKind};
 
 pub(crate) mod summary;

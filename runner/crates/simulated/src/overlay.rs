@@ -2,10 +2,10 @@
 
 use async_trait::async_trait;
 use jiff::Timestamp;
+use runner_core::cluster::history::{ClusterHistory, HistoryWrite};
+use runner_core::cluster::metrics::{Scrape, Series};
+use runner_core::cluster::policy_keys::PolicyKeys;
 use runner_core::cluster::{Cluster, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Result};
-use runner_core::history::{ClusterHistory, HistoryWrite};
-use runner_core::metrics::{Scrape, Series};
-use runner_core::policy_keys::PolicyKeys;
 
 /// The calls that a test may answer itself. By default, each goes to the inner cluster.
 #[async_trait]

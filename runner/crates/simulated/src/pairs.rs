@@ -4,7 +4,8 @@ use std::time::{Duration, Instant};
 
 use crate::{Fault, Faults, Incident, Moment, Op, Simulation, When};
 use runner_core::cluster::Reason;
-use runner_core::pipeline::{Gate, Operation};
+use runner_core::pipeline::Operation;
+use runner_core::policy::Gate;
 
 use crate::tally::Tally;
 use crate::world::{World, virtually};

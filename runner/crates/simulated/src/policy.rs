@@ -5,18 +5,17 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use runner_core::call_facts::CallFacts;
-use runner_core::change::{Change, ChangeContext, Notice, PolicyInput, Triggers};
+use runner_core::PluginFinding;
+use runner_core::cluster::history::RecentHistory;
+use runner_core::cluster::metrics::MetricQueries;
+use runner_core::cluster::policy_keys::StoredEntry;
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventKind};
-use runner_core::history::RecentHistory;
-use runner_core::metrics::MetricQueries;
-use runner_core::pipeline::{
-    Answer, Gate, Newcomer, PluginFault, PluginFinding, PolicyEngine, PolicyUpdate, Readiness, Refreshed, Sample, Verdict,
-    Waiver,
-};
-use runner_core::policy_keys::StoredEntry;
-use runner_core::summary::{PluginEntry, PolicySummary};
+use runner_core::policy::call_facts::CallFacts;
+use runner_core::policy::change::{Change, ChangeContext, Notice, PolicyInput, Triggers};
+use runner_core::policy::summary::{PluginEntry, PolicySummary};
+use runner_core::policy::{Answer, Gate, Newcomer, PluginFault, Sample, Verdict, Waiver};
+use runner_core::ports::{PolicyEngine, PolicyUpdate, Readiness, Refreshed};
 use runner_core::terms::{FailurePolicy, Mode, Outcome};
 
 use crate::world::closed;

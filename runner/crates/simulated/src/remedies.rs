@@ -36,7 +36,7 @@ mod tests {
     use runner_core::cluster::{Member, MemberId, MemberList};
     use runner_core::message;
     use runner_core::pipeline::adoption::{Adoption, decide};
-    use runner_core::pipeline::{DataDir, Identity};
+    use runner_core::ports::{DataDir, Identity};
 
     use super::*;
 

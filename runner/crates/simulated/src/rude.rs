@@ -11,7 +11,8 @@ use runner_core::cluster::remedy::Remedy;
 use runner_core::cluster::{Cluster as _, MemberId, quorum};
 use runner_core::message::Only;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{Conclusion, DataDir, Operation, Replaced};
+use runner_core::pipeline::{Conclusion, Operation, Replaced};
+use runner_core::ports::DataDir;
 
 use crate::world::{NODE, World, virtually};
 use runner_core::terms::Outcome;

@@ -3,17 +3,17 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use runner_core::Problem;
-use runner_core::change::Occasion;
-use runner_core::cluster::{Cluster, View};
+use runner_core::cluster::policy_keys::{PolicyKeys, StoredEntry};
+use runner_core::cluster::requirement::{AppliedPolicy, PolicyId};
+use runner_core::cluster::{Cluster, NodeSource, View};
 use runner_core::message::Renderer;
 use runner_core::message::testing::{Plain as _, WithoutFlags};
-use runner_core::pipeline::{
-    Conclusion, Failure, Interrupt, NodeSource, Operation, Outcome, PolicyEngine, RunLimits, RunPlan,
-};
-use runner_core::policy_keys::{PolicyKeys, StoredEntry};
-use runner_core::requirement::{AppliedPolicy, PolicyId};
+use runner_core::pipeline::{Conclusion, Interrupt, Operation, RunLimits, RunPlan};
+use runner_core::policy::change::Occasion;
+use runner_core::ports::PolicyEngine;
+use runner_core::terms::Outcome;
 use runner_core::workflow::Workflow;
+use runner_core::{Failure, Problem};
 use runner_watch::{Connection, Host, Overload, Policy, Rehearsal, Run, Task, WatchEvent, WatchSettings, watch};
 use tokio::time::sleep;
 

@@ -10,11 +10,12 @@ use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::message::Message;
 use runner_core::message::testing::WithoutFlags;
 use runner_core::pipeline::{
-    Backups, Conclusion, DataDir, Failure, FromData, Interrupt, Journal, Launcher as _, Operation, Pipeline, Platform,
-    PluginFinding, RunLimits, RunPlan, Services, Trial, start_from_data,
+    Conclusion, FromData, Interrupt, Journal, Operation, Pipeline, RunLimits, RunPlan, Services, Trial, start_from_data,
 };
+use runner_core::ports::{Backups, DataDir, Launcher as _, Platform};
 use runner_core::terms::{Outcome, Severity};
 use runner_core::workflow::{Initiator, Join, Promotion, Removal, RemovalCondition, Workflow};
+use runner_core::{Failure, PluginFinding};
 
 /// The etcd versions that are simulated.
 pub const VERSIONS: [&str; 4] = ["3.4.23", "3.5.35", "3.6.16", "3.7.3"];
@@ -229,7 +230,7 @@ impl World {
     /// `runner rollback --abandon`.
     pub fn abandon(&self) {
         let mut journal = Journal::in_memory(&self.journal).unwrap();
-        runner_core::close::abandon(&mut journal, NODE, |_| Ok(false), &drop).unwrap();
+        runner_core::pipeline::close::abandon(&mut journal, NODE, |_| Ok(false), &drop).unwrap();
     }
 
     /// Judges the cluster for a worker that wants to join.

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use super::Digest;
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::terms::Outcome;
 use runner_core::user_file::describe_excess;
-use runner_core::{Problem, message, runner};
+use runner_core::{Failure, Problem, message, runner};
 
 /// What the reason of [`SupplyError::Unreachable`] begins with if the registry is busy or down.
 pub(super) const BUSY_PREFIX: &str = "it answers ";

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::cluster::{Member, View};
-use runner_core::message;
 use runner_core::message::Message;
-use runner_core::pipeline::{Finding, Newcomer, Platform, SuccessorNode};
+use runner_core::policy::Newcomer;
+use runner_core::ports::{Platform, SuccessorNode};
+use runner_core::{Finding, message};
 use tokio::time::sleep;
 
 use super::selection::{LeftAlone, MAX_NODE_AGE, Selection};

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_core::cluster::{Member, MemberView};
-use runner_core::pipeline::{Absent, Failure, Interrupt, Outcome, RunLimits, RunPlan};
-use runner_core::terms::RunKind;
+use runner_core::pipeline::{Absent, Interrupt, RunLimits, RunPlan};
+use runner_core::terms::{Outcome, RunKind};
 use runner_core::workflow::{Initiator, Promotion, Removal, RemovalCondition};
-use runner_core::{clock, human, message};
+use runner_core::{Failure, clock, human, message};
 use tokio::sync::watch::Sender;
 use tokio::time::{Instant, sleep, sleep_until};
 

@@ -4,16 +4,17 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use runner_core::change::{InitiatorKind, Occasion};
-use runner_core::cluster::{Cluster, View};
+use runner_core::cluster::policy_keys::{PolicyKeys, StoredEntry};
+use runner_core::cluster::requirement::AppliedPolicy;
+use runner_core::cluster::{Cluster, NodeSource, Selector, View};
 use runner_core::diagnosis::RecoveryClient;
 use runner_core::message::{Message, Renderer};
-use runner_core::pipeline::{Failure, Interrupt, JoinLock, NodeSource, Outcome, PolicyEngine, RunLimits, RunPlan, Selector};
-use runner_core::policy_keys::{PolicyKeys, StoredEntry};
-use runner_core::requirement::AppliedPolicy;
-use runner_core::terms::RunKind;
+use runner_core::pipeline::{Interrupt, RunLimits, RunPlan};
+use runner_core::policy::change::{InitiatorKind, Occasion};
+use runner_core::ports::{JoinLock, PolicyEngine};
+use runner_core::terms::{Outcome, RunKind};
 use runner_core::workflow::{Promotion, Removal};
-use runner_core::{Problem, human};
+use runner_core::{Failure, Problem, human};
 
 use crate::{ClusterHealth, Consent, OldMemberCount, Overload, Wanted};
 

@@ -5,11 +5,11 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use runner_core::call_facts::CallFacts;
-use runner_core::change::{Change, Notice};
 use runner_core::cluster::MemberId;
 use runner_core::message::Message;
-use runner_core::pipeline::PolicyEngine;
+use runner_core::policy::call_facts::CallFacts;
+use runner_core::policy::change::{Change, Notice};
+use runner_core::ports::PolicyEngine;
 use runner_core::{Problem, human, message};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::timeout;

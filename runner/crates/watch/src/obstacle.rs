@@ -5,7 +5,8 @@ use std::time::Duration;
 use runner_core::cluster::Member;
 use runner_core::message::Message;
 use runner_core::pipeline::absent::Presence;
-use runner_core::pipeline::{Absent, Outcome, makes_way};
+use runner_core::pipeline::{Absent, makes_way};
+use runner_core::terms::Outcome;
 use runner_core::{human, message, runner};
 
 use crate::{Look, WatchSettings, Watcher};

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use runner_core::Problem;
 use runner_core::cluster::Cluster;
+use runner_core::cluster::policy_keys::PolicyKeys;
+use runner_core::cluster::requirement::AppliedPolicy;
 use runner_core::code::Code;
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::policy_keys::PolicyKeys;
-use runner_core::requirement::AppliedPolicy;
+use runner_core::terms::Outcome;
+use runner_core::{Failure, Problem};
 use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::{Instant, sleep_until, timeout};
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use runner_core::clock;
+use runner_core::cluster::history::{ClusterHistory, EntryKind};
 use runner_core::cluster::{Cluster, Result};
-use runner_core::history::{ClusterHistory, EntryKind};
 use tokio::time::Instant;
 
 /// How often the revision is read while the members stay the same. Each change of the members reads it, too.

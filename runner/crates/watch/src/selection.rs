@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use runner_core::clock::Moment;
-use runner_core::cluster::Member;
+use runner_core::cluster::{Member, NodeMetadata, NodeSource, Selector};
 use runner_core::message::Message;
-use runner_core::pipeline::{NodeMetadata, NodeSource, Selector};
 use runner_core::{Problem, message};
 
 /// How old an answer about a Node may be when a promotion begins.

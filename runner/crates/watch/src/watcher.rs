@@ -11,10 +11,13 @@ use std::time::Duration;
 
 use runner_core::clock::Moment;
 use runner_core::cluster::split::is_about_other_id;
-use runner_core::cluster::{Cluster, ClusterError, Member, MemberId, MemberList, MemberView, Reason, Result, View};
+use runner_core::cluster::{
+    Cluster, ClusterError, Member, MemberId, MemberList, MemberView, NodeSource, Reason, Result, Selector, View,
+};
 use runner_core::message::Message;
 use runner_core::pipeline::absent::Presence;
-use runner_core::pipeline::{Absent, JoinLock, NodeSource, Selector, find_untested, makes_way, quiet};
+use runner_core::pipeline::{Absent, find_untested, makes_way, quiet};
+use runner_core::ports::JoinLock;
 use runner_core::{Problem, message, runner};
 use tokio::time::Instant;
 

@@ -1,6 +1,6 @@
 //! The arguments of the commands that promote or remove members on any machine.
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_node::request::change::ChangeRequest;
 use runner_policy::request::PolicyRequest;
 

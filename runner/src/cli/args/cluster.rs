@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_node::request::cluster::ClusterRequest;
 use runner_node::request::trust::{Plain, TrustRequest};
 

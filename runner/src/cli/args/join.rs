@@ -1,6 +1,6 @@
 //! The arguments of a join.
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_node::request::join::JoinRequest;
 use runner_policy::request::PolicyRequest;
 

@@ -8,7 +8,7 @@ use std::net::IpAddr;
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use runner_config::kubeadm::Discovery;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_launch::kubeadm::Secrets;
 use runner_node::request::join::JoinRequest;
 

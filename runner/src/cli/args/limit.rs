@@ -2,7 +2,7 @@
 
 use runner_config::policy;
 use runner_config::policy::{HumanDuration, Spelled};
-use runner_core::pipeline::{SilentLearner, StaleLearner};
+use runner_core::terms::{SilentLearner, StaleLearner};
 
 use super::word::word;
 

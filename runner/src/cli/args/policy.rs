@@ -4,8 +4,8 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::builder::{OsStringValueParser, TypedValueParser as _};
-use runner_core::change::Labels;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
+use runner_core::policy::change::Labels;
 use runner_policy::paths::absolute;
 use runner_policy::request::POLICY_VARIABLE;
 use runner_policy::resumption::GivenPolicy;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_devkit::scenario;
 use runner_devkit::scenario::{Report, Scenario, Subject};
 

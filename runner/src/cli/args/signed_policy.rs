@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_supply::{Reference, Source};
 
 /// Returns the reference, if an argument that takes a policy's file names an artifact instead.

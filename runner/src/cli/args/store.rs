@@ -3,8 +3,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::pipeline::Failure;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_policy::store::{STORE_VARIABLE, StoreFolder};

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use runner_core::message::{Message, Renderer};
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::{Problem, message};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, Problem, message};
 use runner_launch::blocking;
 use runner_node::member::NodeMember;
 use runner_node::member::certificates::read_members;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::history::{HistoryEntry, MemberRole};
+use runner_core::cluster::history::{HistoryEntry, MemberRole};
 use runner_node::workflows::history::{read_cluster, read_snapshot};
 
 use crate::cli::args::cluster::ClusterArgs;

@@ -1,6 +1,7 @@
 //! `runner join`
 
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::Failure;
+use runner_core::terms::Outcome;
 use runner_core::workflow::Role;
 use runner_launch::MemberExit;
 use runner_node::member::launcher::ChosenLauncher;

@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_node::workflows::stand_in::{Route, choose_route, real};
 
 const NAME: &str = "kubeadm";

@@ -4,8 +4,8 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use runner_config::kubeadm::{Discovery, Documents, NodeFile, NodeKind};
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::terms::LauncherKind;
+use runner_core::Failure;
+use runner_core::terms::{LauncherKind, Outcome};
 use runner_core::url::host;
 use runner_launch::kubeadm::{NEWEST, Plan, PlanInput, Program, Secrets};
 use runner_node::request::join::JoinRequest;

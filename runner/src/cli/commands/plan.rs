@@ -1,9 +1,11 @@
 //! `runner plan`
 
+use runner_core::Failure;
 use runner_core::cluster::View;
 use runner_core::cluster::oracle::{Change, Forecast, Link, NEWCOMER, Situation};
 use runner_core::diagnosis::{Links, find_out_of_reach};
-use runner_core::pipeline::{Failure, Outcome, find_member};
+use runner_core::pipeline::find_member;
+use runner_core::terms::Outcome;
 use runner_report::plan;
 
 use crate::cli::args::cluster::ClusterArgs;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use clap::Subcommand;
 use runner_config::profile::ProfileFile;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_policy::profile_rules::{Mandatory, find_in_profile};

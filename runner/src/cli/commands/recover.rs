@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use runner_core::Failure;
 use runner_core::diagnosis::USUAL_BUMP;
-use runner_core::pipeline::Failure;
 use runner_node::member::installer::Installer;
 use runner_node::workflows::recover;
 use runner_node::workflows::recover::Order;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use clap_complete::Shell;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 
 use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;

@@ -4,8 +4,7 @@ use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
-use runner_core::pipeline::Failure;
-use runner_core::whole_file;
+use runner_core::{Failure, whole_file};
 use runner_policy::paths::absolute;
 use runner_report::html::{PAGE_START, render_page};
 

@@ -1,6 +1,6 @@
 //! `runner resume` and `runner rollback`
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_node::workflows::resume::WhichRun;
 use runner_node::workflows::{recover, resume};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_node::state::StateDir;
 use runner_report::history::{History, Run};
 use runner_report::human;

@@ -5,8 +5,8 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use runner_core::diagnosis::choose_snapshot_source;
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::{message, runner};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, message, runner};
 use runner_policy::paths::absolute;
 use runner_report::human;
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use runner_core::message::Message;
-use runner_core::pipeline::Severity;
+use runner_core::terms::Severity;
 use runner_core::{message, runner};
 use runner_node::member::seal::describe_seals;
 use runner_node::state::unfinished::{Run, find_unfinished};

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use runner_core::Problem;
 use runner_core::cluster::oracle::Forecast;
 use runner_core::code::Code;
+use runner_core::event::run_log::RunLog;
 use runner_core::message::{Message, Renderer};
-use runner_core::pipeline::{Failure, Finding, Interrupt, Outcome, Severity};
-use runner_core::run_log::RunLog;
+use runner_core::pipeline::Interrupt;
+use runner_core::terms::{Outcome, Severity};
+use runner_core::{Failure, Finding, Problem};
 use runner_node::connection::trust::Trust;
 use runner_node::host::{Backend, Host, Interruptible, Operator, RealBackend, RunOutline, RunReport, Signals, Tone};
 use runner_node::member::installer::Installer;

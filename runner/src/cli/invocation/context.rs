@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use runner_core::Failure;
 use runner_core::message::{Message, Renderer as _};
-use runner_core::pipeline::Failure;
 use runner_policy::defaults::Defaults;
 use runner_report::{ColorChoice, Printer};
 

@@ -1,6 +1,6 @@
 //! The exit status of a command.
 
-use runner_core::pipeline::Outcome;
+use runner_core::terms::Outcome;
 
 /// How a command ended. A run of the pipeline has its own [`Outcome`]; most commands are not such a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 
 /// A kind of result, known by its first bytes.
 pub(crate) struct OutputKind {

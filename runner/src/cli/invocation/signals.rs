@@ -8,7 +8,9 @@
 use std::sync::Once;
 
 use parking_lot::Mutex;
-use runner_core::pipeline::{Failure, Interrupt, Outcome};
+use runner_core::Failure;
+use runner_core::pipeline::Interrupt;
+use runner_core::terms::Outcome;
 use runner_report::Printer;
 use rustix::process::{Signal as Stop, getpid, kill_process};
 use tokio::signal::unix::{Signal, SignalKind, signal};

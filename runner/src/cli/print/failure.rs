@@ -6,10 +6,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use runner_core::Failure;
 use runner_core::code::Code;
 use runner_core::event::{EndDetails, Event, EventKind, EventSink, FailureFields};
 use runner_core::message::{Message, Renderer as _};
-use runner_core::pipeline::{Failure, Outcome, Severity};
+use runner_core::terms::{Outcome, Severity};
 use runner_report::printer::has_printed_data;
 use runner_report::{ColorChoice, Json, Printer};
 use serde_json::json;

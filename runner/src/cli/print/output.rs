@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use runner_core::event::{EndDetails, Event, EventKind, EventSink};
-use runner_core::message;
 use runner_core::message::Message;
-use runner_core::pipeline::{Finding, Outcome, Severity};
+use runner_core::terms::{Outcome, Severity};
+use runner_core::{Finding, message};
 use runner_report::{Background, Fanout, Json, RunRecord};
 
 use super::failure::FailureObserver;

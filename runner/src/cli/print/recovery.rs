@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_node::member::installer::list_join_flags;
 use runner_node::member::launcher::ChosenLauncher;
 use runner_node::member::setup::MemberSetup;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use runner_core::cluster::{Member, MemberId, MemberStatus, MemberView, View};
-use runner_core::pipeline::Sample;
+use runner_core::policy::Sample;
 
 const LEADER: MemberId = MemberId(1);
 const CANDIDATE: MemberId = MemberId(4);

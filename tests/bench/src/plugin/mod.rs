@@ -8,10 +8,11 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use runner_config::capabilities::NoCapabilities;
-use runner_core::call_facts::CallFacts;
 use runner_core::event::NullSink;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{Mode, Sample, Verdict};
+use runner_core::policy::call_facts::CallFacts;
+use runner_core::policy::{Sample, Verdict};
+use runner_core::terms::Mode;
 use runner_host::{Loading, PluginConfig, PluginSource, Plugins};
 use serde::Serialize;
 use serde_json::{Value, json};

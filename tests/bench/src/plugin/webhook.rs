@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use runner_core::pipeline::Sample;
+use runner_core::policy::Sample;
 use serde_json::Value;
 
 use super::{micros, question};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use runner_core::pipeline::JoinLock;
+use runner_core::ports::JoinLock;
 use runner_etcd::{EtcdCluster, EtcdLock, LEASE_TTL};
 use runner_harness::{RealCluster, SOON, Tls, eventually, minors_of_tier, newest};
 

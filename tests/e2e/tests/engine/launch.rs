@@ -9,7 +9,7 @@ use std::time::Duration;
 use etcd_client::{Client, MemberAddOptions};
 use runner_core::cluster::MemberId;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running};
+use runner_core::ports::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running};
 use runner_harness::{
     EtcdBinary, RealCluster, Scratch, Tls, etcd_versions, eventually, every_minor, free_port, in_a_process_of_its_own,
     minors_of_tier, newest, versions_of_tier, write_member,

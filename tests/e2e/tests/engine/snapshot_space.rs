@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use runner_core::cluster::MemberId;
+use runner_core::cluster::{MemberId, Source};
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::Source;
 use runner_etcd::EtcdCluster;
 use runner_harness::{RealCluster, Tls, of_minor};
 use tokio::sync::Notify;

@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use runner_core::cluster::MemberId;
-use runner_core::pipeline::{Identity, Launcher as _, MemberSpec};
+use runner_core::ports::{Identity, Launcher as _, MemberSpec};
 use runner_harness::{
     EtcdBinary, Finished, Node, SOON, Scratch, Spawned, Stage, Systemd, Tls, assert_serves, at_once, eventually,
     minors_of_tier, newest,

@@ -4,7 +4,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use runner_core::code::Code;
-use runner_core::pipeline::JoinLock as _;
+use runner_core::ports::JoinLock as _;
 use runner_etcd::{EtcdCluster, EtcdLock};
 use runner_harness::{
     EtcdBinary, Family, Finished, Host, Network, Node, RealCluster, RealMember, SOON, Scratch, Spawned, Tls, at_once,

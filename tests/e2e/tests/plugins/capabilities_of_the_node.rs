@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use runner_capabilities::{HostContext, SystemProvider};
 use runner_config::grants::{Grants, KubernetesGrant, ProbesGrant};
-use runner_core::Problem;
-use runner_core::call_facts::CallFacts;
 use runner_core::cluster::View;
 use runner_core::event::NullSink;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{Mode, Newcomer, PluginFinding};
+use runner_core::policy::Newcomer;
+use runner_core::policy::call_facts::CallFacts;
+use runner_core::terms::Mode;
+use runner_core::{PluginFinding, Problem};
 use runner_harness::{KubeApi, Scratch, compiled_plugins, guest, write_ca, write_member};
 use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins};
 use serde_json::{Value, json};

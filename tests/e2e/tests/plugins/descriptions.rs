@@ -6,11 +6,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use runner_config::capabilities::NoCapabilities;
-use runner_core::change::{Change, ChangeKind, Triggers};
+use runner_core::cluster::metrics::{MetricQuery, Series};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::message::Message;
-use runner_core::metrics::{MetricQuery, Series};
-use runner_core::summary::PluginEntry;
+use runner_core::policy::change::{Change, ChangeKind, Triggers};
+use runner_core::policy::summary::PluginEntry;
 use runner_harness::{Scratch, compiled_cache};
 use runner_host::{Builtin, Input, Loading, PluginConfig, PluginSource, Plugins, Role};
 use serde_json::{Value, json};

@@ -12,13 +12,13 @@ use std::time::Duration;
 
 use runner_capabilities::{HostContext, SystemProvider};
 use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
-use runner_core::Problem;
-use runner_core::call_facts::CallFacts;
 use runner_core::cluster::View;
 use runner_core::event::{Event, EventKind, NullSink};
 use runner_core::message::testing::{Plain as _, WithoutFlags};
-use runner_core::pipeline::{Mode, Newcomer, PluginFinding, Severity, Verdict};
-use runner_core::terms::{Outcome, RunKind};
+use runner_core::policy::call_facts::CallFacts;
+use runner_core::policy::{Newcomer, Verdict};
+use runner_core::terms::{Mode, Outcome, RunKind, Severity};
+use runner_core::{PluginFinding, Problem};
 use runner_devkit::scenario;
 use runner_etcd::EtcdCluster;
 use runner_harness::facts::{CANDIDATE, newcomer, view, window};

@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use runner_capabilities::SystemProvider;
 use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
-use runner_core::call_facts::CallFacts;
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::message::Message;
 use runner_core::message::testing::{Plain as _, WithoutFlags};
-use runner_core::pipeline::{FaultKind, Mode, PluginFault};
+use runner_core::policy::PluginFault;
+use runner_core::policy::call_facts::CallFacts;
+use runner_core::terms::{FaultKind, Mode};
 use runner_devkit::recording::{self, FileRecorder, Recording};
 use runner_harness::{SOON, Scratch, compiled_plugins, facts, guest};
 use runner_host::{Limits, Loading, PluginConfig, PluginSource, Plugins, StandalonePlugin};

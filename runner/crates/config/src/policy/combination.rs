@@ -1,6 +1,5 @@
 //! Combines the policies of one run, all of which must allow it.
 
-use runner_core::pipeline;
 use runner_core::terms::OnApprovalTimeout;
 
 use super::model::{Gate, Spec, Timeouts};
@@ -11,7 +10,7 @@ impl Spec {
     /// Returns what two policies say together, without their plugins and backups. The stricter gate and the longer timeout count, and
     /// otherwise the first policy that says anything. `usual` is the gate of a policy that sets none.
     #[must_use]
-    pub fn combine(self, other: &Self, usual: pipeline::Gate) -> Self {
+    pub fn combine(self, other: &Self, usual: runner_core::policy::Gate) -> Self {
         let gate = self.gate.over(usual).tighten(other.gate.over(usual));
         let on_approval_timeout = [self.on_approval_timeout, other.on_approval_timeout].into_iter().flatten();
         let except = [self.watch.except.as_slice(), &other.watch.except].concat();

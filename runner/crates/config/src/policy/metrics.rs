@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use runner_core::metrics::{MetricQueries, MetricQuery, Series};
+use runner_core::cluster::metrics::{MetricQueries, MetricQuery, Series};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

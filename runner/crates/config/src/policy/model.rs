@@ -17,8 +17,8 @@ use super::quantity::{HumanDuration, Quantity};
 use super::watch::Watch;
 use crate::grants::Grants;
 use crate::spelled::{Spelled, describe_names};
-use runner_core::change::{ChangeKind, Occasion, Triggers};
 use runner_core::pipeline;
+use runner_core::policy::change::{ChangeKind, Occasion, Triggers};
 use runner_core::terms::{FailurePolicy, Mode, OnApprovalTimeout, Seed, SilentLearner, StaleLearner};
 
 /// The policy of a join: which plugins judge it, what they may use, and how long the run waits.
@@ -298,8 +298,8 @@ impl Limits {
 
 impl Gate {
     /// Returns `usual` with the numbers that are set here.
-    pub fn over(&self, usual: pipeline::Gate) -> pipeline::Gate {
-        pipeline::Gate {
+    pub fn over(&self, usual: runner_core::policy::Gate) -> runner_core::policy::Gate {
+        runner_core::policy::Gate {
             max_lag: self.max_lag.unwrap_or(usual.max_lag),
             stability: self.stability.map_or(usual.stability, |span| span.0),
             interval: self.interval.map_or(usual.interval, |span| span.0),

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::quantity::HumanDuration;
-use runner_core::pipeline::Selector;
+use runner_core::cluster::Selector;
 
 /// How long a node may take to start its member.
 const SLOW_START: Duration = Duration::from_secs(10 * 60);

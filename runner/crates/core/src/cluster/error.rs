@@ -6,7 +6,8 @@
 //! are compared, and the code is used only for errors without a message of etcd's.
 
 use crate::message::Message;
-use crate::{etcdctl, message, runner};
+use crate::terms::Outcome;
+use crate::{Failure, etcdctl, message, runner};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -249,6 +250,19 @@ impl fmt::Display for ClusterError {
             write!(f, " (at {})", self.endpoint)?;
         }
         Ok(())
+    }
+}
+
+impl Failure {
+    /// Creates the failure for a call to the cluster that failed while `doing`.
+    pub fn cluster(doing: &str, error: &ClusterError) -> Self {
+        let outcome = match error.reason.class() {
+            Class::Fatal => Outcome::RolledBack,
+            Class::Retry | Class::WaitForOther | Class::Ambiguous => Outcome::Unreachable,
+        };
+        let mut failure = Self::new(outcome, format!("{doing}: {error}"));
+        failure.hints.extend(error.advise());
+        failure
     }
 }
 

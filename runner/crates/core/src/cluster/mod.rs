@@ -1,27 +1,39 @@
 //! The types of an etcd cluster (members, status, endpoint roles, error classes) and the calls that runner makes to
 //! one.
 
-use crate::history::{ClusterHistory, HistoryWrite};
-use crate::metrics::{Scrape, Series};
-use crate::policy_keys::PolicyKeys;
+use crate::cluster::history::{ClusterHistory, HistoryWrite};
+use crate::cluster::metrics::{Scrape, Series};
+use crate::cluster::policy_keys::PolicyKeys;
 use async_trait::async_trait;
 use jiff::Timestamp;
 
+pub use backup_sources::{Source, backup_source};
 pub use error::{Class, ClusterError, Reason, Result, advice};
+pub use liveness::{surely_takes_part, takes_part};
 pub use member::{Member, MemberId, MemberList, leads_here, quorum};
 pub(crate) use progress::VOTER_APPLY_TIMEOUT;
+pub use selector::{NodeMetadata, NodeSource, Selector};
 pub use status::{Alarm, AlarmKind, MemberMetrics, MemberStatus};
 pub use version::Version;
 pub use view::{MemberView, View};
 
+pub mod history;
+pub mod metrics;
 pub mod oracle;
-
-mod error;
-mod member;
-mod progress;
+pub mod policy_keys;
 pub mod remedy;
+pub mod requirement;
 pub mod same_data;
 pub mod split;
+pub mod stored_key;
+
+mod backup_sources;
+mod error;
+pub(crate) mod health;
+pub(crate) mod liveness;
+mod member;
+mod progress;
+mod selector;
 mod status;
 mod version;
 mod view;

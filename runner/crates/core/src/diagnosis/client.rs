@@ -3,10 +3,10 @@
 use async_trait::async_trait;
 
 use super::Origin;
+use crate::cluster::history::HistoryWrite;
+use crate::cluster::policy_keys::PolicyKeys;
+use crate::cluster::stored_key::LaterKey;
 use crate::cluster::{Alarm, Cluster, ClusterError, Result};
-use crate::history::HistoryWrite;
-use crate::policy_keys::PolicyKeys;
-use crate::stored_key::LaterKey;
 
 /// Why a cluster's records of recoveries cannot be used.
 #[derive(Clone, Debug, thiserror::Error)]

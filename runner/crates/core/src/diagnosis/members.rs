@@ -4,14 +4,13 @@ use futures::future::join_all;
 
 use super::certificates::advise_renewal_on;
 use super::{Cause, list_names};
+use crate::cluster::liveness::refuse_out_of_reach;
 use crate::cluster::remedy::{NewNode, Remedy, list_steps_for_down_member, suggest_replacement};
-use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, View, quorum};
+use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, View, quorum, surely_takes_part};
 use crate::code::Code;
-use crate::message;
 use crate::message::Only;
-use crate::pipeline::removal::refusals::refuse_out_of_reach;
-use crate::pipeline::{Failure, surely_takes_part};
 use crate::terms::Severity;
+use crate::{Failure, message};
 
 /// A member that is not healthy.
 pub(super) struct Fault {

@@ -7,12 +7,12 @@
 use futures::future::{join, join5};
 use serde::Serialize;
 
+use crate::Finding;
 use crate::cluster::remedy::list_steps_for_full_database;
-use crate::cluster::{ClusterError, Member, MemberId, MemberList, View};
+use crate::cluster::{ClusterError, Member, MemberId, MemberList, View, health};
 use crate::code::Code;
+use crate::diagnosis::forced::find_forced;
 use crate::message::{Message, Renderer};
-use crate::pipeline::forced::find_forced;
-use crate::pipeline::{Finding, checks};
 use crate::terms::Severity;
 
 pub use certificates::CertificateFile;
@@ -39,6 +39,7 @@ mod decision;
 mod disagreement;
 mod encounter;
 mod fact;
+pub(crate) mod forced;
 mod history;
 mod lineage;
 mod links;
@@ -143,7 +144,7 @@ pub async fn diagnose(cluster: &dyn RecoveryClient, known: &Known) -> Diagnosis 
     };
     if let Some(view) = &diagnosis.view {
         let mut alarms = Vec::new();
-        checks::alarms(view, None, &mut alarms);
+        health::alarms(view, None, &mut alarms);
         for alarm in alarms {
             let mut cause = Cause::from(alarm);
             if cause.code == Code::AlarmNospace
@@ -172,7 +173,7 @@ pub async fn diagnose_briefly(cluster: &dyn RecoveryClient, known: &Known) -> Di
     {
         let disagreements = Box::pin(disagreement::find(cluster, &view)).await;
         let (causes, fault_tolerance) =
-            (checks::of_members(&view).into_iter().map(Cause::from).collect(), view.fault_tolerance());
+            (health::of_members(&view).into_iter().map(Cause::from).collect(), view.fault_tolerance());
         let mut diagnosis = Diagnosis {
             view: Some(view),
             has_quorum: Some(true),
@@ -226,7 +227,7 @@ async fn diagnose_working(cluster: &dyn RecoveryClient, known: &Known, survey: &
     if causes.iter().all(|cause| cause.code != Code::SecondCluster) {
         causes.extend(disagreement::find(cluster, &view).await);
     }
-    causes.extend(forcing.into_iter().chain(checks::of_members(&view)).map(Cause::from));
+    causes.extend(forcing.into_iter().chain(health::of_members(&view)).map(Cause::from));
 
     let working = view.voters().filter(|seen| seen.healthy() || out_of_reach.contains(&seen.member.id));
     let fault_tolerance =

@@ -10,10 +10,9 @@ use super::{Cause, Fact, OriginsError, RecoveryClient};
 use crate::cluster::{Class, Member, MemberId, MemberList, Reason, Result};
 use crate::code::Code;
 use crate::message::Message;
-use crate::pipeline::Failure;
 use crate::terms::Severity;
 use crate::text::{one_line, quote_for_shell};
-use crate::{Problem, message, runner};
+use crate::{Failure, Problem, message, runner};
 
 const MAX_SHOWN_CHARS: usize = 200;
 

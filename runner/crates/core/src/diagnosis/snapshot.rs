@@ -2,10 +2,9 @@
 
 use super::survey::{Survey, Witness, rank_data};
 use super::{Known, RecoveryClient, quorum};
-use crate::cluster::{Class, View};
-use crate::pipeline::{Failure, Source, backup_source};
+use crate::cluster::{Class, Source, View, backup_source};
 use crate::terms::Outcome;
-use crate::{message, runner};
+use crate::{Failure, message, runner};
 
 /// The member whose database is saved.
 #[derive(Clone, Debug)]

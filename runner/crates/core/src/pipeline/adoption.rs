@@ -4,11 +4,11 @@
 //! known member, even a voter, without its log. That breaks what raft relies on: etcd panics with
 //! `tocommit(N) is out of range`, or worse.
 
-use super::{DataDir, Identity};
 use crate::cluster::remedy::Remedy;
 use crate::cluster::{Member, MemberId, MemberList};
 use crate::code::Code;
 use crate::message::{Message, Only};
+use crate::ports::{DataDir, Identity};
 use crate::text::quote_for_shell;
 use crate::{etcdctl, message, runner};
 

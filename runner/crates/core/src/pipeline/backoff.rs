@@ -5,13 +5,12 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::Failure;
 use super::run::Run;
 use crate::cluster::{Class, ClusterError, View};
 use crate::event::EventKind;
-use crate::message;
 use crate::message::Message;
 use crate::terms::{Outcome, Step};
+use crate::{Failure, message};
 
 /// The state of a wait with retries. The pauses grow until the time limit, and the reason for the wait is reported.
 pub(super) struct Backoff {

@@ -8,15 +8,14 @@ use tokio::time::Instant;
 
 use super::adoption::Adoption;
 use super::backoff::observed;
-use super::backup_sources::sources;
+use super::findings;
 use super::plan::workflow::{Join, Removal, RemovalCondition, Role, Workflow};
 use super::run::Run;
-use super::{Failure, Source, findings};
-use crate::cluster::View;
+use crate::cluster::{Source, View, backup_source};
 use crate::code::Code;
 use crate::event::{Event, EventKind};
 use crate::terms::Step;
-use crate::{human, message};
+use crate::{Failure, human, message};
 
 /// The time between two reports of progress.
 const TELL_EVERY: Duration = Duration::from_secs(2);
@@ -78,13 +77,6 @@ fn refuse(run: &mut Run, problem: crate::Problem) -> Failure {
 fn source(run: &mut Run, view: &View) -> Result<Source, Failure> {
     let best = backup_source(&run.staying(view));
     best.ok_or_else(|| refuse(run, "no voter is healthy, so the database cannot be backed up".into()))
-}
-
-/// Returns the voter whose database is best saved, or `None` if none is healthy. One with an alarm is the last choice: its data
-/// may be damaged, or it may be full.
-pub fn backup_source(view: &View) -> Option<Source> {
-    // Of equal ones, this is the first.
-    sources(view).into_iter().min_by_key(|(_, alarmed)| *alarmed).map(|(source, _)| source)
 }
 
 /// Makes the backup, unless there is a new one. Returns a summary.

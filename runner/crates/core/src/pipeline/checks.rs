@@ -1,21 +1,18 @@
 //! The built-in checks: whether the cluster is healthy enough for a join. Pure functions of what was observed.
 
-use std::ops::RangeInclusive;
-
 use super::adoption::{AT_OTHER_URL, Adoption};
 use super::plan::RunPlan;
 use super::plan::workflow::Workflow;
-use super::{Finding, versions};
+use super::versions;
+use crate::cluster::health::{alarms, half_empty_database, views_agree};
 use crate::cluster::oracle::{Answer, Change, Forecast, Situation};
 use crate::cluster::remedy::{NewNode, Remedy, list_steps_for_down_member};
-use crate::cluster::{
-    AlarmKind, Member, MemberId, MemberStatus, MemberView, Reason, Version, View, advice, leads_here, quorum,
-};
+use crate::cluster::{MemberId, MemberView, Reason, Version, View, leads_here, quorum};
 use crate::code::Code;
 use crate::diagnosis::is_local;
 use crate::message::{Message, Only};
 use crate::terms::{Severity, StaleLearner};
-use crate::{etcdctl, human, message, runner};
+use crate::{Finding, human, message, runner};
 
 pub(super) mod replacement;
 
@@ -37,17 +34,6 @@ pub struct Joiner<'a> {
 /// The space in bytes that etcd reserves for each file of its write-ahead log (`SegmentSizeBytes`,
 /// server/storage/wal/wal.go). It creates the next one while it still writes the current one.
 const LOG_FILE: u64 = 64_000_000;
-
-/// The size in bytes from which on the free pages of a database are worth a word. Members load some 300 MB a second.
-const LARGE: u64 = 200_000_000;
-
-/// The versions whose database can become inconsistent if they stop during a defragmentation (etcd#14685).
-const DEFRAGMENTS_BADLY: RangeInclusive<Version> =
-    Version { major: 3, minor: 5, patch: 0 }..=Version { major: 3, minor: 5, patch: 5 };
-
-/// How to defragment the members.
-const DEFRAGMENT: &str = "one at a time and the leader last, and wait for `Finished` each time, as a member answers nobody meanwhile: \
-                          etcdctl defrag --command-timeout=10m --endpoints=URL";
 
 /// Returns the space in bytes that a member with a database of this size needs at least, to start at all.
 pub(crate) fn least_room(database: u64) -> u64 {
@@ -86,25 +72,6 @@ pub fn built_in(view: &View, plan: &RunPlan, workflow: &Workflow, adoption: &Ado
             findings.clear();
         }
         findings.push(Finding::error(blocker.code, &blocker.message).with_remedy(&blocker.remedy));
-    }
-    findings
-}
-
-/// Checks an observation of the cluster while nobody joins: whether the members' own views agree, and which large
-/// databases are half empty. Alarms and silent members are not among the findings.
-pub(crate) fn of_members(view: &View) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    views_agree(view, None, &mut findings);
-    for (m, status) in view.voters().filter_map(|m| Some((m, m.status.as_ref().ok()?))) {
-        if !half_empty(status) || !can_defragment(view) {
-            continue;
-        }
-        let (size, used) = (human::bytes(status.db_size), human::bytes(status.db_size_in_use));
-        let text = format!("{} uses {used} of the {size} that its database has", m.member.label());
-        let remedy = format!("to free the rest, defragment the members while nobody joins, {DEFRAGMENT}");
-        let mut found = Finding::info(Code::DatabaseHalfEmpty, text).with_remedy(remedy);
-        found.member = Some(m.member.id.to_string());
-        findings.push(found);
     }
     findings
 }
@@ -258,85 +225,6 @@ fn disk_below_database(view: &View, room: Option<u64>, findings: &mut Vec<Findin
     );
 }
 
-/// Tells if a large database is at least half empty, as the new member may have to receive and load the free pages, too.
-///
-/// Only for a check: a member must not be defragmented while the leader sends its database. And only if the cluster serves
-/// clients while one member does not.
-fn half_empty_database(view: &View, findings: &mut Vec<Finding>) {
-    let Some(status) = view.get_leader_status() else { return };
-    if !half_empty(status) || !can_defragment(view) {
-        return;
-    }
-    let text = format!(
-        "the database has {} and uses {} of them: the new member may have to load all of it",
-        human::bytes(status.db_size),
-        human::bytes(status.db_size_in_use)
-    );
-    let remedy = format!("for a faster join, defragment the members before it, {DEFRAGMENT}");
-    findings.push(Finding::info(Code::DatabaseHalfEmpty, text).with_remedy(remedy));
-}
-
-/// Whether at least half of a large database is free. A member that does not tell how much it uses says 0.
-fn half_empty(status: &MemberStatus) -> bool {
-    let (size, used) = (status.db_size, status.db_size_in_use);
-    size >= LARGE && used > 0 && used <= size / 2
-}
-
-/// Whether the members can be defragmented one by one: the cluster serves clients meanwhile, and no version is known to
-/// damage its database then.
-fn can_defragment(view: &View) -> bool {
-    let safe = |m: &MemberView| {
-        let version = m.status.as_ref().ok().and_then(|status| Version::parse(&status.version));
-        version.is_some_and(|version| !DEFRAGMENTS_BADLY.contains(&version))
-    };
-    view.voters().count() >= 3 && view.voters().all(safe)
-}
-
-/// `replaced` is a member that is still in the cluster, although the view may lack it.
-pub(crate) fn alarms(view: &View, replaced: Option<&Member>, findings: &mut Vec<Finding>) {
-    for alarm in &view.alarms {
-        let replaced = replaced.filter(|member| member.id == alarm.member);
-        let label = match view.get(alarm.member).map(|seen| &seen.member).or(replaced) {
-            Some(member) => member.label(),
-            None if alarm.member == MemberId(0) => "a member that etcd cannot identify".to_owned(),
-            None => alarm.member.to_string(),
-        };
-        let (code, what, reason) = match alarm.kind {
-            AlarmKind::Nospace => (Code::AlarmNospace, "has reached its database quota (NOSPACE)", Reason::NoSpace),
-            AlarmKind::Corrupt => (Code::AlarmCorrupt, "is corrupt (CORRUPT)", Reason::Corrupt),
-            AlarmKind::Unknown => {
-                (Code::AlarmUnknown, "has an alarm that this version of runner does not know", Reason::Other)
-            }
-        };
-        let mut found = Finding::error(code, format!("an alarm is raised: {label} {what}"));
-        found.member = Some(alarm.member.to_string());
-        found.remedy = match view.get(alarm.member) {
-            None if alarm.member != MemberId(0) && replaced.is_none() => Some(message!(
-                "that member has left, and an alarm outlives its member: run {} once no other alarm is raised",
-                etcdctl!(AlarmDisarm)
-            )),
-            seen if alarm.member != MemberId(0) && alarm.kind == AlarmKind::Corrupt => {
-                let is_needed =
-                    seen.is_some_and(|seen| seen.member.voter() && seen.healthy()) && view.fault_tolerance() == 0;
-                let first = if is_needed { "keep its etcd running, as the quorum needs it" } else { "stop its etcd" };
-                Some(message!(
-                    "make sure with etcdctl endpoint hashkv that {label} is the one that differs; then {first}, run {}, \
-                     then {}, and join a node in its place",
-                    runner!(Remove, alarm.member),
-                    etcdctl!(AlarmDisarm)
-                ))
-            }
-            None if replaced.is_some() => Some(message!(
-                "{label} is the member that is replaced: stop its etcd, run {}, then {}, and join this node",
-                runner!(Remove, alarm.member),
-                etcdctl!(AlarmDisarm)
-            )),
-            _ => advice(reason),
-        };
-        findings.push(found);
-    }
-}
-
 fn learners(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: &mut Vec<Finding>) {
     for learner in view.list().learners().filter(|m| Some(m.id) != ours && !m.has_peer_urls(&plan.peer_urls)) {
         let text = format!(
@@ -357,42 +245,6 @@ fn learners(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: &mut 
         });
         findings.push(found);
     }
-}
-
-/// Checks that each member's own status agrees with the member list: etcd 3.5 has lost promotions (etcd#19557, #18347).
-/// `ours` may have been promoted a moment ago and not know it yet.
-fn views_agree(view: &View, ours: Option<MemberId>, findings: &mut Vec<Finding>) {
-    for m in &view.members {
-        let Ok(status) = &m.status else { continue };
-        let who = m.member.label();
-        if status.cluster_id != view.cluster_id {
-            let text = format!(
-                "{who} says it is in cluster {:x}, but the member list is that of cluster {:x}",
-                status.cluster_id, view.cluster_id
-            );
-            findings.push(Finding::error(Code::ClusterDiffers, text));
-        }
-        if status.learner != m.member.learner {
-            let (own, listed) = (role(status.learner), role(m.member.learner));
-            let text = format!("{who} reports that it is a {own}, but the member list shows it as a {listed}");
-            if ours == Some(m.member.id) {
-                findings.push(Finding::warning(Code::RoleDiffers, text));
-                continue;
-            }
-            let remedy = "a promotion was lost (etcd#19557): read that issue before you change anything; if the other voters have a quorum without \
-                 this member, remove it and join it again with etcd 3.5.26 or later";
-            findings.push(Finding::error(Code::RoleDiffers, text).with_remedy(remedy));
-        }
-        if m.member.voter() && status.leader.is_some() && status.leader != view.leader {
-            let text =
-                format!("{who} follows a different leader than the rest of the cluster; an election may be under way");
-            findings.push(Finding::warning(Code::LeaderDiffers, text));
-        }
-    }
-}
-
-fn role(learner: bool) -> &'static str {
-    if learner { "learner" } else { "voter" }
 }
 
 /// Checks that no other member has this node's name: nobody could tell the two apart in messages, and a member that is
@@ -441,7 +293,9 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::cluster::{ClusterError, MemberStatus};
+    use crate::cluster::Member;
+
+    use crate::cluster::{ClusterError, MemberStatus, Reason};
     use crate::message::testing::Plain as _;
 
     #[test]

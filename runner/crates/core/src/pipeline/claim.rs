@@ -8,12 +8,12 @@ use tokio::time::Instant;
 
 use super::backoff::Backoff;
 use super::run::Run;
-use super::{DataDir, Failure, Identity, Launcher};
 use crate::cluster::remedy::Remedy;
 use crate::cluster::{Member, MemberId, MemberList};
 use crate::message::{Message, Only};
+use crate::ports::{DataDir, Identity, Launcher};
 use crate::terms::{Outcome, Step};
-use crate::{Problem, message, runner};
+use crate::{Failure, Problem, message, runner};
 
 /// What a run may still do with its member.
 #[derive(Clone, Debug, PartialEq, Eq)]

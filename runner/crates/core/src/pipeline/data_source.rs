@@ -3,12 +3,12 @@
 use super::backoff::{Backoff, observed};
 use super::proof::{Proof, VoterChange, prove};
 use super::run::Run;
-use super::{Failure, Finding};
 use crate::cluster::View;
 use crate::cluster::same_data::{Agreement, Disagreement, compare_voters};
 use crate::diagnosis::explain_disagreement;
 use crate::message::Message;
 use crate::terms::{Outcome, Step};
+use crate::{Failure, Finding};
 
 /// Returns an error if the voters that stay have different data. Any of them may lead while the learner catches up.
 pub(super) async fn compare(run: &mut Run, view: &View) -> Result<Option<Finding>, Failure> {

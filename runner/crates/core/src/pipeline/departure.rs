@@ -2,10 +2,10 @@
 
 use super::findings::{self, Counts};
 use super::run::Run;
-use super::{Failure, Finding};
 use crate::cluster::{Member, MemberView, View};
-use crate::decision::find_refusal;
+use crate::policy::decision::find_refusal;
 use crate::terms::Outcome;
+use crate::{Failure, Finding};
 
 /// Returns what speaks against the departure of this working voter.
 pub(super) async fn examine(run: &Run, view: &View, leaving: &Member) -> Result<Vec<Finding>, Failure> {

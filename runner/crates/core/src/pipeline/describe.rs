@@ -9,13 +9,13 @@ use tokio::time::timeout;
 use super::findings::{self, Counts};
 use super::plan::workflow::Role;
 use super::run::Run;
-use super::{Failure, Finding, NodeSource, recent_history, repair};
-use crate::call_facts::CallFacts;
-use crate::change::{Change, Labels, Participant, find_contradiction};
-use crate::cluster::View;
+use super::{recent_history, repair};
+use crate::cluster::{NodeSource, View};
 use crate::code::Code;
+use crate::policy::call_facts::CallFacts;
+use crate::policy::change::{Change, Labels, Participant, find_contradiction};
 use crate::terms::Outcome;
-use crate::{Problem, message};
+use crate::{Failure, Finding, Problem, message};
 
 /// How long to wait for all Nodes. The API server is often away while etcd is unwell.
 const LABELS_TIMEOUT: Duration = Duration::from_secs(5);

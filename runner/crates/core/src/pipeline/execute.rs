@@ -12,8 +12,9 @@ use super::plan::workflow::{Join, Promotion, Removal, Workflow};
 use super::run::{Interrupt, Run, journal_failure};
 use super::step::{begin, finish};
 use super::workflows::{Ending, Trial, check, describe_end, join, promote, remove};
-use super::{Launcher, RunPlan, Services, history, steps, summary};
+use super::{RunPlan, Services, history, steps, summary};
 use crate::event::{Event, EventKind};
+use crate::ports::Launcher;
 use crate::terms::{RunKind, Step};
 
 /// What a process does with a join.

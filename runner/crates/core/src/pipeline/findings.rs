@@ -6,14 +6,13 @@ use tokio::time::Instant;
 
 use super::monitor::Answers;
 use super::run::Run;
-use super::{Answer, Failure, Finding};
-use crate::clock;
 use crate::cluster::View;
 use crate::code::Code;
-use crate::decision::Ruling;
 use crate::message::Message;
-use crate::pipeline::PluginFinding;
+use crate::policy::Answer;
+use crate::policy::decision::Ruling;
 use crate::terms::{Mode, Severity};
+use crate::{Failure, Finding, PluginFinding, clock};
 
 /// The number of findings of each kind.
 #[derive(Default)]

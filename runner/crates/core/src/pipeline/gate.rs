@@ -10,9 +10,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::Sample;
-use super::plan::Gate;
 use crate::cluster::MemberId;
+use crate::policy::{Gate, Sample};
 
 /// The gate's decision.
 #[derive(Clone, Debug, PartialEq, Eq)]

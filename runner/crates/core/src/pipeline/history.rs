@@ -7,11 +7,11 @@ use tokio::time::{sleep, timeout};
 use super::run::{Interrupt, Run};
 use super::workflows::Ending;
 use super::{findings, repair, summary};
-use crate::change::ChangeKind;
 use crate::clock;
+use crate::cluster::history::{ClusterHistory, HistoryEntry, MemberRequest, MemberRole, Scope};
 use crate::cluster::{Class, ClusterError, MemberList, Reason, Result};
 use crate::code::Code;
-use crate::history::{ClusterHistory, HistoryEntry, MemberRequest, MemberRole, Scope};
+use crate::policy::change::ChangeKind;
 use crate::terms::Outcome;
 
 /// How long the history may delay a change, and the end of a run.

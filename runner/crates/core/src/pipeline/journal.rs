@@ -18,13 +18,13 @@ use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
 
 pub use self::beginning::{Beginning, stored_plan};
-use super::{DataDir, Failure, Identity};
-use crate::clock;
 use crate::cluster::{MemberId, MemberList};
 use crate::lockable_file::LockableFile;
 use crate::owned::{ours, refused};
+use crate::ports::{DataDir, Identity};
 use crate::terms::Outcome;
 use crate::user_file::{check_size, describe_excess};
+use crate::{Failure, clock};
 
 mod beginning;
 

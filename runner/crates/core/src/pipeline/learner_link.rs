@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::Failure;
 use super::run::Run;
+use crate::Failure;
 use crate::cluster::{Cluster, Member, MemberId, MemberList};
 use crate::diagnosis::Fact;
 use crate::terms::Outcome;

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::{Failure, Identity};
 use crate::cluster::{Class, Cluster, ClusterError, MemberList, Reason};
 use crate::code::Code;
 use crate::diagnosis::Survey;
+use crate::ports::Identity;
 use crate::terms::Outcome;
-use crate::{message, runner};
+use crate::{Failure, message, runner};
 
 /// How long to wait for a cluster that answers but has no leader: several elections.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(10);

@@ -8,10 +8,11 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{Answer, Newcomer, PolicyEngine, Sample, Verdict};
-use crate::call_facts::CallFacts;
+use crate::PluginFinding;
 use crate::cluster::{MemberId, View};
-use crate::pipeline::PluginFinding;
+use crate::policy::call_facts::CallFacts;
+use crate::policy::{Answer, Newcomer, Sample, Verdict};
+use crate::ports::PolicyEngine;
 use crate::terms::Mode;
 
 /// The questions that are still open. Dropping them ends the calls.

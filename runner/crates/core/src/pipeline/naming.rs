@@ -1,6 +1,6 @@
 //! Finds the member that an operator has named.
 
-use super::Failure;
+use crate::Failure;
 use crate::cluster::{MemberView, View};
 
 /// Whether any member has this name or id. An id also counts in the forms that runner does not take,

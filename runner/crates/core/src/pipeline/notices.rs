@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use tokio_util::task::AbortOnDropHandle;
 
-use super::Answer;
 use super::run::Run;
-use crate::change::{Notice, Occasion};
+use crate::policy::Answer;
+use crate::policy::change::{Notice, Occasion};
 
 /// The deliveries of a run. Dropping them ends the calls.
 #[derive(Default)]

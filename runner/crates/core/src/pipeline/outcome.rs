@@ -2,8 +2,8 @@
 
 use std::ops::{Deref, DerefMut};
 
-use crate::Problem;
 use crate::terms::Outcome;
+use crate::{Failure, Problem};
 
 /// The end of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,5 +25,12 @@ impl Deref for Conclusion {
 impl DerefMut for Conclusion {
     fn deref_mut(&mut self) -> &mut Problem {
         &mut self.problem
+    }
+}
+
+impl Failure {
+    /// Makes this failure the end of the run, with nothing added.
+    pub(super) fn conclude(self) -> Conclusion {
+        Conclusion { outcome: self.outcome, problem: self.problem }
     }
 }

@@ -7,13 +7,12 @@ use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
 use tokio::time::sleep;
 
-use super::Finding;
 use crate::cluster::{Cluster, ClusterError, MemberId, MemberView, Reason, Result, View};
 use crate::code::Code;
 use crate::diagnosis::find_local_peer_url;
 use crate::message::Message;
 use crate::terms::Severity;
-use crate::{clock, human, message};
+use crate::{Finding, clock, human, message};
 
 /// The pause before the voters are asked again if none of them answered: a lost packet must not refuse a join.
 const PAUSE: Duration = Duration::from_millis(500);

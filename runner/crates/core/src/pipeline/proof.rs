@@ -14,8 +14,7 @@ use crate::cluster::{
 };
 use crate::code::Code;
 use crate::diagnosis::Fact;
-use crate::pipeline::Failure;
-use crate::{message, runner};
+use crate::{Failure, message, runner};
 
 /// How long the learner may take to apply the entry: ten heartbeats with etcd's defaults. A learner
 /// that needs longer would delay every write once its vote is needed.

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout};
 
+use super::history;
 use super::run::Run;
 use super::run::state::Due;
-use super::{Failure, history};
-use crate::call_facts::HISTORY_TIMEOUT;
-use crate::change::Occasion;
+use crate::Failure;
+use crate::cluster::history::{ClusterHistory, Members, RecentHistory, Scope, first_seen};
 use crate::cluster::{MemberId, MemberList, Result, View};
-use crate::history::{ClusterHistory, Members, RecentHistory, Scope, first_seen};
+use crate::policy::call_facts::HISTORY_TIMEOUT;
+use crate::policy::change::Occasion;
 
 /// How often the history is read during a wait for an approval, and after a failure.
 const READ_INTERVAL: Duration = Duration::from_secs(5);

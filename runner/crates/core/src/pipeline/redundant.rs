@@ -3,10 +3,11 @@
 use super::adoption::Adoption;
 use super::plan::workflow::Role;
 use super::run::Run;
-use super::{Failure, Finding, Running};
 use crate::cluster::{MemberView, View};
 use crate::code::Code;
+use crate::ports::Running;
 use crate::terms::Severity;
+use crate::{Failure, Finding};
 
 /// Findings about the risk of one more voter.
 const NEW_VOTER_CODES: [Code; 2] = [Code::QuorumAtRisk, Code::TwoVoters];

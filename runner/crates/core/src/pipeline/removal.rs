@@ -7,14 +7,14 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::absent::is_absent;
-use super::liveness::{surely_takes_part, takes_part};
 use super::proof::{Candidate, Gaps, Proof, VoterChange, prove};
-use super::{Failure, JoinLock};
 use crate::clock::Moment;
+use crate::cluster::liveness::{surely_takes_part, takes_part};
 use crate::cluster::oracle::{Change, Forecast, Situation};
 use crate::cluster::{Class, Cluster, ClusterError, Member, MemberId, MemberView, Reason, View, quorum};
+use crate::ports::JoinLock;
 use crate::terms::Outcome;
-use crate::{message, runner};
+use crate::{Failure, message, runner};
 
 pub(crate) mod refusals;
 

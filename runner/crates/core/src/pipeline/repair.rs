@@ -5,11 +5,11 @@
 use tokio::time::timeout;
 
 use super::run::Run;
-use crate::call_facts::HISTORY_TIMEOUT;
-use crate::change::ChangeKind;
+use crate::cluster::history::ClusterHistory;
 use crate::cluster::same_data::{Agreement, compare_voters};
 use crate::cluster::{Member, MemberView, View};
-use crate::history::ClusterHistory;
+use crate::policy::call_facts::HISTORY_TIMEOUT;
+use crate::policy::change::ChangeKind;
 
 /// Returns whether the change is a repair, only removes a learner, or is resumed. Asks the cluster once, if the plan does not tell.
 pub(super) async fn is_urgent(run: &mut Run, view: &View) -> bool {

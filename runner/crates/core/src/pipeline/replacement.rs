@@ -2,10 +2,10 @@
 
 use super::plan::workflow::RemovalCondition;
 use super::removal::check_removal;
-use super::{Failure, Replaced, observe_led, surely_takes_part, takes_part};
-use crate::cluster::{Cluster, Member, MemberId, MemberView, View};
+use super::{Replaced, observe_led};
+use crate::cluster::{Cluster, Member, MemberId, MemberView, View, surely_takes_part, takes_part};
 use crate::terms::Outcome;
-use crate::{message, runner};
+use crate::{Failure, message, runner};
 
 /// Plans the replacement of this member. A voter that works leaves last; any other member leaves
 /// first. Changes no member and no key.

@@ -1,9 +1,11 @@
 //! Starts a member from its existing data, before any request that needs a quorum: the quorum may depend on this
 //! member's vote. After a power cut of all nodes, nothing else brings the cluster back.
 
-use super::{DataDir, Failure, Identity, JournalState, Launcher, MemberSpec, RunPlan, Running};
+use super::{JournalState, RunPlan};
+use crate::Failure;
 use crate::cluster::{Cluster, Member, MemberList};
 use crate::diagnosis::Survey;
+use crate::ports::{DataDir, Identity, Launcher, MemberSpec, Running};
 use crate::terms::Outcome;
 
 /// The result of [`start_from_data`].

@@ -3,8 +3,8 @@
 use async_trait::async_trait;
 use tokio::time::Instant;
 
-use super::Failure;
 use super::run::Run;
+use crate::Failure;
 use crate::event::EventKind;
 use crate::message::Message;
 use crate::terms::Step;

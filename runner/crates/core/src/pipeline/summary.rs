@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use super::repair;
 use super::run::Run;
 use crate::cluster::{Member, MemberList};
-use crate::summary::{Author, RunSummary};
+use crate::policy::summary::{Author, RunSummary};
 
 /// How long a cluster without a quorum may delay the end of a run.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);

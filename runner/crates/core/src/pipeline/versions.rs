@@ -1,10 +1,9 @@
 //! Checks etcd versions: which of them may join which cluster, and which have defects that matter for a join.
 
-use super::Finding;
 use crate::cluster::{Cluster, Version, View};
 use crate::code::Code;
 use crate::terms::Severity;
-use crate::{etcdctl, message};
+use crate::{Finding, etcdctl, message};
 
 /// A defect of released versions that affects a join.
 struct Trap {

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use runner_core::change::{Change, ChangeContext, ChangeKind, Labels, Participant};
 use runner_core::cluster::MemberId;
+use runner_core::policy::change::{Change, ChangeContext, ChangeKind, Labels, Participant};
 
 /// Adds the change to a scenario's facts, and the members and labels that it refers to.
 pub(super) fn add_change(facts: &mut Value, change: &Change) {

@@ -11,10 +11,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use runner_config::grants::Grants;
-use runner_core::change::{Change, ChangeContext};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::Usage;
-use runner_core::pipeline::{Newcomer, PluginFault, Sample};
+use runner_core::policy::change::{Change, ChangeContext};
+use runner_core::policy::{Newcomer, PluginFault, Sample};
 use runner_host::{Answered, Exchange, Limits, Role, ToldEvent};
 
 /// The version of the file's layout. A reader refuses every other version.

@@ -8,9 +8,9 @@ use jiff::Timestamp;
 
 use super::format::{CallLine, FORMAT, Left, Limited, Line, PluginLine};
 use runner_config::grants::Grants;
-use runner_core::change::{Change, ChangeContext};
 use runner_core::cluster::View;
-use runner_core::pipeline::{PluginFault, Sample};
+use runner_core::policy::change::{Change, ChangeContext};
+use runner_core::policy::{PluginFault, Sample};
 use runner_host::{Answered, Exchange, Question, Role};
 
 /// The largest recording that is read, in bytes: several times what the recorder writes.

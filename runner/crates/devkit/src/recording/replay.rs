@@ -13,7 +13,8 @@ use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, Ho
 use runner_config::grants::Grants;
 use runner_core::Problem;
 use runner_core::event::NullSink;
-use runner_core::pipeline::{FaultKind, PluginFault};
+use runner_core::policy::PluginFault;
+use runner_core::terms::FaultKind;
 use runner_host::{Answered, CallContext, CallRecord, Exchange, Secrets, StandalonePlugin, is_credential_name};
 
 /// How many times the recorded limits for time a replay gets. Time is not part of a replay, and this machine may be

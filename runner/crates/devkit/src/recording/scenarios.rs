@@ -9,7 +9,8 @@ use super::plain_words::Words;
 use super::read::Recorded;
 use runner_config::capabilities::HostRequest;
 use runner_core::cluster::{AlarmKind, MemberView, View};
-use runner_core::pipeline::{FaultKind, Newcomer, Sample, Verdict};
+use runner_core::policy::{Newcomer, Sample, Verdict};
+use runner_core::terms::FaultKind;
 use runner_host::{Answered, Exchange, Question, Secrets};
 
 /// Most scenarios that are written for one plugin. More would not be read.
@@ -204,7 +205,7 @@ fn expect(call: &Recorded) -> Option<Value> {
         Ok(Answered::Verdict(Verdict::Reject { reason })) => json!({ "verdict": { "reject": reason } }),
         Ok(Answered::Problems(problems)) => json!({ "problems": problems }),
         Ok(Answered::Findings(found)) => {
-            let finding = |f: &runner_core::pipeline::PluginFinding| {
+            let finding = |f: &runner_core::PluginFinding| {
                 let mut value = serde_json::to_value(f).unwrap_or_default();
                 if let Value::Object(fields) = &mut value {
                     fields.retain(|_, field| !field.is_null());

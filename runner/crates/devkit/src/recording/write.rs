@@ -15,10 +15,10 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::format::{CallLine, FORMAT, Left, Limited, PluginLine, Run, WindowLine};
-use runner_core::change::{Change, ChangeContext};
 use runner_core::clock;
 use runner_core::cluster::View;
-use runner_core::pipeline::{Sample, Verdict};
+use runner_core::policy::change::{Change, ChangeContext};
+use runner_core::policy::{Sample, Verdict};
 use runner_host::{Answered, CallRecord, Identity, Question, Recorder, Secrets};
 
 /// Most calls that wait to be written. A round with ten plugins makes ten calls, and the writer needs well under a

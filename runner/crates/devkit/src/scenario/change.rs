@@ -7,8 +7,8 @@ use super::file::{At, Scenario};
 use super::history::{AuthorFacts, EntryFacts};
 use super::metrics::MetricsFacts;
 use runner_config::document::Diagnostic;
-use runner_core::change::{ChangeKind, InitiatorKind, Labels};
-use runner_core::requirement::PolicyId;
+use runner_core::cluster::requirement::PolicyId;
+use runner_core::policy::change::{ChangeKind, InitiatorKind, Labels};
 use runner_host::Role;
 
 /// The kinds of the events that `runner watch` sends outside of any change.

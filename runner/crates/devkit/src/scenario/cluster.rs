@@ -10,8 +10,8 @@ use serde::Deserialize;
 use super::file::At;
 use super::shorthand::{Size, Time};
 use runner_config::document::Diagnostic;
-use runner_core::change::Labels;
 use runner_core::cluster::{Alarm, AlarmKind, ClusterError, Member, MemberId, MemberStatus, MemberView, Reason, View};
+use runner_core::policy::change::Labels;
 
 /// The id of the first made-up member. The next members have the following ids.
 const FIRST_ID: u64 = 0x8e9e_05c5_2164_694d;

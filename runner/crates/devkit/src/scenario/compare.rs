@@ -1,6 +1,7 @@
 //! Compares a plugin's answer with what a scenario expects.
 
-use runner_core::pipeline::{PluginFault, PluginFinding, Verdict};
+use runner_core::PluginFinding;
+use runner_core::policy::{PluginFault, Verdict};
 use runner_host::{Answered, SettingProblem};
 
 use super::expect::{Expect, ExpectedVerdict, FindingFields, ProblemFields};
@@ -24,7 +25,7 @@ pub(super) fn answer(
         }
         (Expect { told: Some(true), .. }, Ok(Answered::Told)) => true,
         (Expect { error: Some(expected), .. }, Err(fault)) => {
-            fault.kind == runner_core::pipeline::FaultKind::Error && expected.fits(&fault.message)
+            fault.kind == runner_core::terms::FaultKind::Error && expected.fits(&fault.message)
         }
         (Expect { fault: Some(expected), .. }, Err(fault)) => fault.kind == *expected,
         _ => false,
@@ -59,7 +60,7 @@ pub(super) fn lines(result: &Result<Answered, PluginFault>) -> Vec<String> {
         Ok(Answered::Findings(found)) => found.iter().map(|f| format!("finding: {}", seen_finding(f))).collect(),
         Ok(Answered::Problems(found)) if found.is_empty() => vec!["problems: none".to_owned()],
         Ok(Answered::Problems(found)) => found.iter().map(|p| format!("problem: {}", seen_problem(p))).collect(),
-        Err(fault) if fault.kind == runner_core::pipeline::FaultKind::Error => vec![format!("error: {}", fault.message)],
+        Err(fault) if fault.kind == runner_core::terms::FaultKind::Error => vec![format!("error: {}", fault.message)],
         Err(fault) => vec![format!("fault: {}: {}", kebab(&fault.kind), fault.message)],
     }
 }
@@ -180,7 +181,7 @@ fn kebab(value: &impl serde::Serialize) -> String {
 mod tests {
     use super::*;
     use crate::scenario::{ExpectedFinding, Pattern};
-    use runner_core::pipeline::{FaultKind, Severity};
+    use runner_core::terms::{FaultKind, Severity};
 
     fn found(code: &str) -> PluginFinding {
         let message = format!("{code} is the case");

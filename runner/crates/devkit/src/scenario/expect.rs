@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::pattern::Pattern;
 use super::shorthand::text_or_map;
-use runner_core::pipeline::{FaultKind, Severity};
+use runner_core::terms::{FaultKind, Severity};
 
 /// The expected result. Exactly one of `verdict`, `findings`, `told`, `error`, `fault`, `problems` and `refused` says
 /// how a plugin's call ends, or `decision` says what a policy decides.

@@ -13,9 +13,9 @@ use super::cluster::{RAFT_INDEX, TERM, VERSION, hex};
 use super::file::At;
 use super::shorthand::Time;
 use runner_config::document::Diagnostic;
-use runner_core::change::Labels;
 use runner_core::cluster::MemberId;
-use runner_core::pipeline::{Newcomer, Sample};
+use runner_core::policy::change::Labels;
+use runner_core::policy::{Newcomer, Sample};
 
 /// The member that wants to join.
 #[derive(Clone, Debug, PartialEq, Deserialize)]

@@ -1,10 +1,10 @@
 //! The author of a scenario's change, and the history before it.
 
 use jiff::Timestamp;
-use runner_core::change::{ChangeContext, InitiatorKind, Labels};
-use runner_core::history::{EntryKind, RecentEntry};
-use runner_core::requirement::PolicyId;
-use runner_core::summary::Author;
+use runner_core::cluster::history::{EntryKind, RecentEntry};
+use runner_core::cluster::requirement::PolicyId;
+use runner_core::policy::change::{ChangeContext, InitiatorKind, Labels};
+use runner_core::policy::summary::Author;
 use serde::Deserialize;
 
 use super::change::ChangeFacts;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use runner_core::cluster::metrics::{Measurement, Measurements};
 use runner_core::cluster::{MemberId, View};
-use runner_core::metrics::{Measurement, Measurements};
 use serde::Deserialize;
 
 /// By the metric's name in the policy, and then by a member's name or id.

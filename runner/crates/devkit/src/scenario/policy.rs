@@ -9,12 +9,12 @@ use super::host_calls::HostCalls;
 use super::report::{Difference, Report};
 use super::run::Heard;
 use super::situation::{Mistake, Situation};
-use runner_core::change::{ChangeContext, Triggers};
-use runner_core::decision::{Round, Ruling, conclude_checks, conclude_round};
+use runner_core::cluster::metrics::MetricQueries;
 use runner_core::message::Renderer;
-use runner_core::metrics::MetricQueries;
-use runner_core::pipeline::{Answer, FailurePolicy, Mode, Outcome, Severity};
-use runner_core::terms::VerdictKind;
+use runner_core::policy::Answer;
+use runner_core::policy::change::{ChangeContext, Triggers};
+use runner_core::policy::decision::{Round, Ruling, conclude_checks, conclude_round};
+use runner_core::terms::{FailurePolicy, Mode, Outcome, Severity, VerdictKind};
 use runner_host::{Answered, CallContext, PluginConfig, Question, Role, StandalonePlugin};
 
 /// A plugin of a policy, or one that a profile adds to it.

@@ -13,9 +13,9 @@ use super::host_calls::HostCalls;
 use super::report::{Difference, Report};
 use super::situation::{Mistake, Situation};
 use runner_core::Problem;
-use runner_core::change::{Change, ChangeContext};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, EventKind, EventSink};
+use runner_core::policy::change::{Change, ChangeContext};
 use runner_host::{Answered, CallContext, CallRecord, Limits, Question, Role, StandalonePlugin, ToldEvent};
 
 /// Runs a scenario of this file against a component: in a fresh instance, without a cluster or a network, at the

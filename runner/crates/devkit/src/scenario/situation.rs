@@ -9,9 +9,9 @@ use super::facts::{LagFacts, SamplesFacts};
 use super::file::Scenario;
 use super::metrics::describe_metrics;
 use super::shorthand::Time;
-use runner_core::change::{Change, ChangeContext, ChangeKind, InitiatorKind, find_contradiction};
 use runner_core::cluster::{Member, MemberId, MemberView, View};
-use runner_core::pipeline::{Newcomer, Sample};
+use runner_core::policy::change::{Change, ChangeContext, ChangeKind, InitiatorKind, find_contradiction};
+use runner_core::policy::{Newcomer, Sample};
 use runner_host::{Question, Role};
 
 /// How many samples a policy's scenario has by default. They are one second apart, and span a minute.

@@ -1,10 +1,10 @@
 //! `change`: the change of the members that the call is about.
 
-use runner_core::change::{Change, Labels, Participant};
-use runner_core::history::RecentEntry;
-use runner_core::metrics::{Measurement, find_measurement};
-use runner_core::requirement::PolicyId;
-use runner_core::summary::Author;
+use runner_core::cluster::history::RecentEntry;
+use runner_core::cluster::metrics::{Measurement, find_measurement};
+use runner_core::cluster::requirement::PolicyId;
+use runner_core::policy::change::{Change, Labels, Participant};
+use runner_core::policy::summary::Author;
 
 use crate::bindings::runner::plugin::change as wit;
 use crate::named_facts::read_fact;

@@ -8,7 +8,7 @@ use crate::bindings::runner::plugin::facts::{Host, HostCluster, HostMember, Host
 use crate::handles::{ClusterHandle, MemberHandle, NewcomerHandle, SamplesHandle};
 use crate::state::{Ctx, millis};
 use runner_core::cluster::{MemberStatus, View};
-use runner_core::pipeline::Sample;
+use runner_core::policy::Sample;
 
 type Result<T> = wasmtime::Result<T>;
 

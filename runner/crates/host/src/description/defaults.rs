@@ -3,8 +3,8 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use runner_core::Finding;
 use runner_core::code::Code;
-use runner_core::pipeline::Finding;
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -1,6 +1,6 @@
 //! Compares the metrics that a plugin reads with those that its entry names. A plugin does not see its entry.
 
-use runner_core::metrics::MetricQueries;
+use runner_core::cluster::metrics::MetricQueries;
 use serde::Deserialize;
 
 use super::Description;

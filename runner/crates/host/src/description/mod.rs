@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use runner_core::change::{ChangeKind, Triggers};
+use runner_core::policy::change::{ChangeKind, Triggers};
 use serde::Deserialize;
 
 use self::defaults::DefaultValue;

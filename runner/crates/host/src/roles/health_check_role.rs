@@ -6,8 +6,10 @@ use crate::bindings::exports::runner::plugin::health_check as wit;
 use crate::call::Guest;
 use crate::handles::{ClusterHandle, NewcomerHandle};
 use crate::limits::Hit;
+use runner_core::PluginFinding;
 use runner_core::cluster::View;
-use runner_core::pipeline::{Newcomer, PluginFinding, Severity};
+use runner_core::policy::Newcomer;
+use runner_core::terms::Severity;
 
 /// Asks the plugin for its findings.
 pub(crate) async fn check(

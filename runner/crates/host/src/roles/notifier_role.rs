@@ -9,8 +9,8 @@ use crate::bindings::exports::runner::plugin::notifier as wit;
 use crate::call::Guest;
 use crate::record::ToldEvent;
 use crate::state::millis;
-use runner_core::change::{ChangeContext, Notice};
 use runner_core::event::Event;
+use runner_core::policy::change::{ChangeContext, Notice};
 
 /// Returns the events as guests see them: the whole event as JSON, with its kind and time beside it.
 pub(crate) fn events(events: &[Event]) -> Arc<[ToldEvent]> {

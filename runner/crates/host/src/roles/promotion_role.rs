@@ -7,7 +7,7 @@ use crate::bindings::exports::runner::plugin::promotion as wit;
 use crate::call::Guest;
 use crate::handles::{ClusterHandle, MemberHandle, SamplesHandle};
 use runner_core::cluster::{MemberId, View};
-use runner_core::pipeline::{Sample, Verdict};
+use runner_core::policy::{Sample, Verdict};
 
 /// Asks the plugin for its verdict.
 pub(crate) async fn evaluate(

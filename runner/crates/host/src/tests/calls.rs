@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::*;
 use runner_config::capabilities::NoCapabilities;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::FailurePolicy;
+use runner_core::terms::FailurePolicy;
 
 const LOOP: &str = "(loop $again (br $again)) (unreachable)";
 

@@ -3,8 +3,8 @@
 use super::*;
 use crate::{Role, inspect};
 use runner_config::capabilities::NoCapabilities;
-use runner_core::change::{Change, ChangeKind};
 use runner_core::message::testing::Plain as _;
+use runner_core::policy::change::{Change, ChangeKind};
 
 /// Imports a function that this runner has, and one of a later patch version that it lacks.
 const CLOCK_0_1_1: &str = r#"(import "runner:plugin/clock@0.1.1" (instance $clock

@@ -10,10 +10,10 @@ use tempfile::TempDir;
 use super::{Limits, Loading, PluginConfig, PluginSource, Plugins};
 use runner_config::capabilities::NoCapabilities;
 use runner_core::Problem;
-use runner_core::call_facts::CallFacts;
 use runner_core::event::{Event, EventKind, EventSink, Usage};
-use runner_core::pipeline::{Answer, FaultKind, Mode, PluginFault};
-use runner_core::terms::Step;
+use runner_core::policy::call_facts::CallFacts;
+use runner_core::policy::{Answer, PluginFault};
+use runner_core::terms::{FaultKind, Mode, Step};
 use text::{notifier, plain};
 
 mod again;

@@ -7,8 +7,8 @@ use super::facts::{self, Minor};
 use runner_core::cluster::remedy::Remedy;
 use runner_core::cluster::{Member, MemberView, View};
 use runner_core::message::{Message, Only};
-use runner_core::pipeline::{Finding, Severity};
-use runner_core::{message, runner};
+use runner_core::terms::Severity;
+use runner_core::{Finding, message, runner};
 
 /// How many minors a kubelet may be older than its API server (Kubernetes' version skew policy).
 const OLDEST_KUBELET: u32 = 3;

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use crate::{Api, ApiError};
 use runner_core::Problem;
-use runner_core::pipeline::{NodeMetadata, NodeSource};
+use runner_core::cluster::{NodeMetadata, NodeSource};
 
 /// How long a read may take, with the program that a kubeconfig may run for its credentials.
 const DEADLINE: Duration = Duration::from_secs(8);

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use k8s_openapi::api::core::v1::{Node, Taint};
 use runner_core::code::Code;
-use runner_core::message;
 use runner_core::message::Message;
 
 use super::names::CONTROL_PLANE;
@@ -15,7 +14,10 @@ pub(super) use mark::mark_with;
 pub use mark::taint_node;
 pub use metadata::NodeReader;
 use runner_core::cluster::{Member, View};
-use runner_core::pipeline::{Finding, Newcomer, Platform, Severity, SuccessorNode};
+use runner_core::policy::Newcomer;
+use runner_core::ports::{Platform, SuccessorNode};
+use runner_core::terms::Severity;
+use runner_core::{Finding, message};
 
 mod facts;
 mod judge;

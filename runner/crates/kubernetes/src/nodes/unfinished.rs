@@ -3,8 +3,7 @@
 use k8s_openapi::api::core::v1::Node;
 use runner_core::cluster::View;
 use runner_core::code::Code;
-use runner_core::pipeline::Finding;
-use runner_core::{message, runner};
+use runner_core::{Finding, message, runner};
 
 use super::facts::name;
 use crate::static_pods::{API_SERVER, StaticPod};

@@ -107,7 +107,7 @@ fn move_into(move_to: &dyn Fn(&Path) -> io::Result<()>, folder: &Path, name: &Pa
 mod tests {
     use super::*;
     use crate::data_dir::inspect;
-    use runner_core::pipeline::DataDir;
+    use runner_core::ports::DataDir;
 
     fn fill(folder: &Path) {
         fs::create_dir_all(folder).unwrap();

@@ -3,7 +3,7 @@
 use super::{Directories, Found, found};
 use crate::blocking;
 use runner_core::Problem;
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 /// Whose data is in a directory, as seen by one member.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use super::claim::{Claim, claim};
 use super::{Directories, MEMBER, UNFINISHED, WRITE_TEST_FILE, guard, locks, look, names, seal, some, tombstone, wal_dir};
 use crate::refuse;
 use runner_core::Problem;
-use runner_core::pipeline::{Discard, Guarded, Identity};
+use runner_core::ports::{Discard, Guarded, Identity};
 
 /// The entries that etcd and runner create in a data directory: a copy that was given up, the file with which etcd tries
 /// whether it may write, and the member's data.
@@ -146,7 +146,7 @@ mod tests {
     use super::super::tests::made;
     use super::super::{inspect, size};
     use super::*;
-    use runner_core::pipeline::DataDir;
+    use runner_core::ports::DataDir;
 
     #[test]
     fn what_is_put_aside_is_whole_and_leaves_the_directory_as_it_was() {

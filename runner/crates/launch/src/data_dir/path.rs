@@ -114,7 +114,7 @@ mod tests {
     use super::super::tests::made;
     use super::super::{Directories, inspect};
     use super::*;
-    use runner_core::pipeline::DataDir;
+    use runner_core::ports::DataDir;
 
     #[test]
     fn dangerous_directories_are_refused() {

@@ -106,7 +106,7 @@ fn sync(folder: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use runner_core::cluster::MemberId;
-    use runner_core::pipeline::{DataDir, Discard, Identity};
+    use runner_core::ports::{DataDir, Discard, Identity};
 
     use super::*;
     use crate::data_dir::tests::made;

@@ -83,7 +83,7 @@ pub(crate) fn lift_stale(dirs: &Directories) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod tests {
-    use runner_core::pipeline::{DataDir, Discard, Identity};
+    use runner_core::ports::{DataDir, Discard, Identity};
 
     use super::*;
     use crate::data_dir::tests::made;

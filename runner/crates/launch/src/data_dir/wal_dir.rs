@@ -17,7 +17,7 @@ use super::{Directories, MEMBER, are_new, guard, look, names, some, writable};
 use crate::refuse;
 use crate::wal::{self, WalError};
 use runner_core::Problem;
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 /// The place of the log in a data directory.
 pub(crate) const USUAL: &str = "member/wal";
@@ -204,7 +204,7 @@ fn is_etcds(name: &str) -> bool {
 mod tests {
     use runner_core::cluster::MemberId;
     use runner_core::message::testing::Plain as _;
-    use runner_core::pipeline::{DataDir, Discard, Guarded};
+    use runner_core::ports::{DataDir, Discard, Guarded};
 
     use super::super::tests::made;
     use super::super::{Claim, claim::claim, discard_its, normal};

@@ -6,8 +6,8 @@ use std::time::{Duration, SystemTime};
 use async_trait::async_trait;
 use runner_core::cluster::{Member, MemberId};
 use runner_core::message::Message;
-use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
-use runner_core::{Problem, message};
+use runner_core::ports::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::{Finding, Problem, message};
 use serde::{Deserialize, Serialize};
 
 use super::units::UnitReading;

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use runner_config::document::Format;
-use runner_core::pipeline::MemberSpec;
+use runner_core::ports::MemberSpec;
 use runner_core::{Problem, user_file};
 use serde_json::Value;
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use runner_core::Problem;
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 use super::pods::read_manifest;
 use super::starters::find_founders;

@@ -12,7 +12,7 @@ use super::Installation;
 use crate::StaticPodLauncher;
 use runner_core::Problem;
 use runner_core::cluster::{Class, Cluster, View};
-use runner_core::pipeline::DataDir;
+use runner_core::ports::DataDir;
 
 /// How long the kubelet may take to end a changed pod: it reads its folder at least every 20 s.
 const POD_END_TIMEOUT: Duration = Duration::from_secs(30);

@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 
 use runner_core::code::Code;
-use runner_core::pipeline::{Failure, Finding};
+use runner_core::{Failure, Finding};
 
 const LOOPBACK_INTERFACE: &str = "lo";
 const ADDRESS_HINT: &str = "set `localAPIEndpoint.advertiseAddress` in kubeadm's configuration; \

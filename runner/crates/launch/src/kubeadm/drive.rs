@@ -12,7 +12,8 @@ use tokio_util::sync::CancellationToken;
 use super::parts::Part;
 use super::phases;
 use super::plan::{CommandLine, shell};
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::Failure;
+use runner_core::terms::Outcome;
 
 /// How long kubeadm may take to exit after SIGTERM. It has no work of its own left to do then.
 const LAST: Duration = Duration::from_secs(10);

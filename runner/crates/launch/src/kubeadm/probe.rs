@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::phases::{ETCD_IN_CONTROL_PLANE_JOIN, Known, LISTED_BY_NEWEST};
 use super::program::{ask, run};
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 
 const INVALID_PHASE: &str = "no-such-phase";
 

@@ -9,7 +9,8 @@ use tokio::process::Command;
 
 use super::phases::{Known, NEWEST, OLDEST};
 use super::probe;
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::Failure;
+use runner_core::terms::Outcome;
 
 /// How long kubeadm may take to answer. It usually takes about 100 ms, but a slow disk may need longer to load it.
 const LIMIT: Duration = Duration::from_secs(20);

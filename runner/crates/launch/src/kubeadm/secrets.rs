@@ -1,7 +1,6 @@
 //! Keeps bootstrap tokens and the certificate key out of everything that runner prints.
 
-use runner_core::pipeline::Failure;
-use runner_core::{Problem, message};
+use runner_core::{Failure, Problem, message};
 
 /// The secrets of a join line.
 ///

@@ -15,7 +15,7 @@ use tokio::process::Child;
 use crate::data_dir::Directories;
 use crate::program::EtcdProgram;
 use crate::{flags, has_flag, log};
-use runner_core::pipeline::MemberSpec;
+use runner_core::ports::MemberSpec;
 use runner_core::{Problem, message};
 
 /// The socket on which etcd says that it serves, as it does to systemd (`notifySystemd` in server/etcdmain/main.go).

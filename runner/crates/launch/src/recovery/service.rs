@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::data_dir::hold;
 use crate::foreign::pods;
 use crate::{Installation, MemberConfig, StaticPodConfig, StaticPodLauncher, SystemdConfig, SystemdLauncher};
-use runner_core::pipeline::{Identity, MemberSpec};
+use runner_core::ports::{Identity, MemberSpec};
 use runner_core::{Problem, message, runner};
 
 /// The name under which a suspended pod's manifest is kept.

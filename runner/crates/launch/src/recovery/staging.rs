@@ -9,13 +9,12 @@ use std::process::Stdio;
 use tokio::process::Command;
 
 use super::{PrivateEtcd, Programs};
-use crate::data_dir::measure;
-use crate::data_dir::{self, DATABASE, Directories, MEMBER, UNFINISHED, locks, wal_dir};
+use crate::data_dir::{self, DATABASE, Directories, MEMBER, UNFINISHED, locks, measure, wal_dir};
 use crate::process_table::{self, Process};
 use crate::program::EtcdProgram;
 use crate::{Installation, blocking, flags, log, wal};
 use runner_core::diagnosis::Fence;
-use runner_core::pipeline::{DataDir, MemberSpec};
+use runner_core::ports::{DataDir, MemberSpec};
 use runner_core::{Problem, human};
 
 /// The space that etcd takes for two segments of its log.

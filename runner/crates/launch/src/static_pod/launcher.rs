@@ -24,8 +24,8 @@ use crate::{
     EtcdVersion, MemberConfig, StaticPodConfig, blocking, data_dir, flags, host_names, log, mark, preflight, refuse,
 };
 use runner_core::cluster::{Member, MemberId};
-use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
-use runner_core::{Problem, message};
+use runner_core::ports::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::{Finding, Problem, message};
 
 mod installed;
 mod start;

@@ -25,7 +25,7 @@ use super::{certificate_folders, log_dir, patches, yaml};
 use crate::flags::{self, FlagInput};
 use crate::{EtcdVersion, MemberConfig, StaticPodConfig, mark, refuse, url};
 use runner_core::Problem;
-use runner_core::pipeline::MemberSpec;
+use runner_core::ports::MemberSpec;
 
 /// The manifest's name in the kubelet's folder, the same as kubeadm's.
 pub(crate) const FILE: &str = "etcd.yaml";

@@ -12,11 +12,10 @@ use std::path::{Path, PathBuf};
 use tokio::time::{Duration, Instant};
 
 use super::launcher::{EVERY, StaticPodLauncher};
-use crate::process_table;
-use crate::refuse;
 use crate::systemd::systemctl;
+use crate::{process_table, refuse};
 use runner_core::Problem;
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 /// The folder in which the kubelet keeps its pods and other state, unless `--root-dir` names another one.
 const ROOT: &str = "/var/lib/kubelet";

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use super::systemctl;
 use crate::installation::{OwnFile, quote};
+use runner_core::Finding;
 use runner_core::code::Code;
-use runner_core::pipeline::Finding;
 
 /// The drop-ins that may choose etcd's data directory.
 #[derive(Default)]

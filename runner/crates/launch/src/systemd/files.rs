@@ -12,7 +12,7 @@ use super::unit::Files;
 use crate::mark::{self, MARK};
 use crate::{data_dir, refuse};
 use runner_core::Problem;
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 /// systemd shows a unit's settings to every user anyway, and warns of a file that they cannot read.
 const UNIT_MODE: u32 = 0o644;

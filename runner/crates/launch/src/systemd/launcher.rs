@@ -15,8 +15,8 @@ use crate::member_settings::forward_member_settings;
 use crate::program::EtcdProgram;
 use crate::{SystemdConfig, blocking, data_dir, flags, host_names, log, mounts, preflight, refuse};
 use runner_core::cluster::{Member, MemberId};
-use runner_core::pipeline::{DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started};
-use runner_core::{Problem, message};
+use runner_core::ports::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::{Finding, Problem, message};
 
 mod installed;
 

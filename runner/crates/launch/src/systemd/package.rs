@@ -5,9 +5,8 @@ use std::path::Path;
 
 use super::systemctl::{self, Unit};
 use crate::refuse;
-use runner_core::Problem;
 use runner_core::code::Code;
-use runner_core::pipeline::Finding;
+use runner_core::{Finding, Problem};
 
 const UNIT: &str = "etcd.service";
 /// The folder that is deleted when Debian's package is purged.

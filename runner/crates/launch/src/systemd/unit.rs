@@ -10,7 +10,7 @@ use crate::data_dir::tombstone;
 use crate::flags::{self, Flag, FlagInput};
 use crate::{EtcdVersion, SystemdConfig, mark, refuse, removal};
 use runner_core::Problem;
-use runner_core::pipeline::MemberSpec;
+use runner_core::ports::MemberSpec;
 
 /// What `ProtectSystem=strict` leaves writable, apart from the kernel's own file systems.
 const UNPROTECTED_FOLDERS: [&str; 4] = ["/home", "/root", "/run", "/run/user"];
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
     use crate::MemberConfig;
     use runner_core::cluster::MemberId;
-    use runner_core::pipeline::Identity;
+    use runner_core::ports::Identity;
 
     fn spec() -> MemberSpec {
         MemberSpec {

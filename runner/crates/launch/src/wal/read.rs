@@ -10,7 +10,7 @@ use super::messages::{Metadata, Record};
 use super::writes::read_record;
 use super::{WORD, kind};
 use runner_core::cluster::MemberId;
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 /// How many bytes of a segment are read. The two records of the header take about 60.
 const ENOUGH: u64 = 4096;

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use prost::Message;
 use prost::encoding::{DecodeContext, decode_key, skip_field};
-use runner_core::stored_key::OWN_PREFIX;
+use runner_core::cluster::stored_key::OWN_PREFIX;
 
 use super::messages::Record;
 use super::{WORD, kind};

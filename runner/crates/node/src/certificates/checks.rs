@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use jiff::SignedDuration;
 use runner_core::code::Code;
 use runner_core::message::Message;
-use runner_core::pipeline::{Finding, Severity};
-use runner_core::{clock, message, runner};
+use runner_core::terms::Severity;
+use runner_core::{Finding, clock, message, runner};
 use runner_launch::MemberTls;
 use runner_tls::pki;
 

@@ -4,8 +4,7 @@ use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
 
-use runner_core::pipeline::Failure;
-use runner_core::url;
+use runner_core::{Failure, url};
 use runner_tls::pki::{Pki, PkiError};
 use tempfile::TempDir;
 

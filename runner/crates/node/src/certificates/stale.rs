@@ -6,7 +6,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_tls::pki::renew::list_certificates;
 use runner_tls::pki::{Pki, names_host};
 

@@ -3,8 +3,8 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
+use runner_core::Failure;
 use runner_core::diagnosis::RecoveryClient;
-use runner_core::pipeline::Failure;
 use runner_etcd::EtcdCluster;
 use runner_tls::ClientTls;
 

@@ -4,8 +4,8 @@ use std::io::ErrorKind;
 
 use runner_core::code::Code;
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Finding, Outcome};
-use runner_core::{message, runner};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, Finding, message, runner};
 use runner_kubernetes::{Api, ApiError, KubernetesSettings, discover};
 
 use crate::connection::urls::{check_url, endpoint};

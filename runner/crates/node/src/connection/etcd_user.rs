@@ -3,8 +3,7 @@
 use std::env;
 use std::path::PathBuf;
 
-use runner_core::pipeline::Failure;
-use runner_core::user_file;
+use runner_core::{Failure, user_file};
 use serde::{Deserialize, Serialize};
 
 /// etcdctl's variable for the name, or for `NAME:PASSWORD`.

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use futures::future::join_all;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_core::url::host;
 use runner_launch::kubeadm::DefaultAddress;
 use runner_launch::source_toward;

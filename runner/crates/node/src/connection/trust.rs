@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_launch::MEMBER_FILES_HINT;
 use runner_tls::pki::PkiError;
 use runner_tls::{ClientTls, TlsError};

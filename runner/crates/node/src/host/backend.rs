@@ -4,7 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use runner_core::pipeline::{Failure, JoinLock, Launcher};
+use runner_core::Failure;
+use runner_core::ports::{JoinLock, Launcher};
 use runner_etcd::EtcdLock;
 use runner_launch::StaticPodConfig;
 use runner_launch::foreign::{self, Described, Starter};

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use runner_core::Problem;
 use runner_core::cluster::oracle::Forecast;
+use runner_core::event::run_log::RunLog;
 use runner_core::message::{Message, Renderer};
-use runner_core::pipeline::{Finding, Outcome};
-use runner_core::run_log::RunLog;
+use runner_core::terms::Outcome;
+use runner_core::{Finding, Problem};
 use runner_policy::defaults::Defaults;
 
 pub use self::backend::{Announcer, Backend, LockHolder, RealBackend};

@@ -1,6 +1,6 @@
 //! Questions to the operator.
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 
 /// The person at the terminal.
 pub trait Operator {

@@ -1,7 +1,8 @@
 //! The signals that interrupt a command.
 
 use async_trait::async_trait;
-use runner_core::pipeline::{Failure, Interrupt};
+use runner_core::Failure;
+use runner_core::pipeline::Interrupt;
 
 /// Ctrl-C and its like. Each signal is meant for one run, or for the pause between two.
 #[async_trait(?Send)]

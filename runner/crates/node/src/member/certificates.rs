@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use runner_core::pipeline::MemberSpec;
+use runner_core::ports::MemberSpec;
 use runner_launch::MemberTls;
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;

@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
-use runner_core::message;
-use runner_core::pipeline::Failure;
 use runner_core::terms::LauncherKind;
+use runner_core::{Failure, message};
 use runner_launch::{MEMBER, MemberConfig, ProcessConfig, SystemdConfig, check_systemd_usable};
 use runner_policy::defaults::Defaults;
 

@@ -2,9 +2,9 @@
 
 use runner_core::cluster::{Cluster, Member};
 use runner_core::code::Code;
-use runner_core::pipeline::{Failure, Identity};
+use runner_core::ports::Identity;
 use runner_core::text::{get_authority, quote_for_shell};
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 use runner_launch::{Installation, listens_here};
 
 use super::NodeMember;

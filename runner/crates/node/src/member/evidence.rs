@@ -1,9 +1,8 @@
 //! Collects the evidence about this node's members: journals, processes, data, units and manifests. `choice` says what follows.
 
-use runner_core::message;
 use runner_core::message::Message;
-use runner_core::pipeline::Failure;
 use runner_core::text::quote_for_shell;
+use runner_core::{Failure, message};
 use runner_launch::foreign::{Described, Launch, Starter, read_config_file};
 use runner_launch::{ProcessConfig, StaticPodConfig, is_sealed, resolved};
 

@@ -2,8 +2,8 @@
 
 use runner_core::code::Code;
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::{message, runner};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, message, runner};
 
 use super::NodeMember;
 use crate::host::Host;

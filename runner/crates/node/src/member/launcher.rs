@@ -6,7 +6,8 @@ use std::sync::Arc;
 use runner_core::cluster::Version;
 use runner_core::code::Code;
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Finding, Launcher};
+use runner_core::ports::Launcher;
+use runner_core::{Failure, Finding};
 use runner_launch::foreign::{ForeignUnit, ForeignUnitConfig};
 use runner_launch::recovery::follow_own_manifest;
 use runner_launch::{

@@ -10,8 +10,8 @@ use futures::stream::FuturesUnordered;
 use runner_core::cluster::Version;
 use runner_core::code::Code;
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Identity, Launcher};
-use runner_core::{message, runner};
+use runner_core::ports::{Identity, Launcher};
+use runner_core::{Failure, message, runner};
 use runner_database::contents;
 use runner_launch::Installation;
 

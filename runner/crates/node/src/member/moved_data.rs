@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_database::contents;
 use runner_launch::recovery::follow_own_unit;
 

@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 
 use runner_core::cluster::{Member, MemberList};
 use runner_core::diagnosis::make_entry;
-use runner_core::pipeline::{Failure, Identity, JournalState, RunPlan};
+use runner_core::pipeline::{JournalState, RunPlan};
+use runner_core::ports::Identity;
 use runner_core::text::quote_for_shell;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 use runner_database::contents;
 use runner_launch::foreign::Described;
 use runner_launch::recovery::Staging;

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use futures::future::join_all;
 use runner_core::cluster::{Class, Member, MemberId, MemberList};
 use runner_core::diagnosis::{Command, Encounter, Holdings, Known, Lineage, MemberLog, RecoveryClient, Verdict, decide};
-use runner_core::pipeline::{Failure, JournalState, Outcome};
-use runner_core::{message, runner};
+use runner_core::pipeline::JournalState;
+use runner_core::terms::Outcome;
+use runner_core::{Failure, message, runner};
 use runner_kubernetes::{KubernetesSettings, client};
 use runner_recovery::{Recovery, read_holdings};
 

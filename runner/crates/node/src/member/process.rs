@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use runner_core::Problem;
-use runner_core::pipeline::{Failure, Launcher as _, Running};
+use runner_core::ports::{Launcher as _, Running};
+use runner_core::{Failure, Problem};
 use runner_launch::{MemberExit, ProcessConfig, ProcessLauncher};
 
 /// Returns where this etcd program is, and its version if it works.

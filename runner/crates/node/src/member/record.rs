@@ -1,8 +1,10 @@
 //! Writes this node's member into a journal, and makes it again from a journal's set-up.
 
-use runner_core::close::record_founding;
+use runner_core::Failure;
 use runner_core::cluster::MemberList;
-use runner_core::pipeline::{Failure, Identity, RunPlan};
+use runner_core::pipeline::RunPlan;
+use runner_core::pipeline::close::record_founding;
+use runner_core::ports::Identity;
 use runner_launch::Installation;
 use runner_recovery::LocalMember;
 use runner_tls::pki;

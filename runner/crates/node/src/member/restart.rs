@@ -2,8 +2,9 @@
 
 use runner_core::code::Code;
 use runner_core::message::Message;
-use runner_core::pipeline::{DataDir, Failure, Identity, JournalState, Launcher, Running};
-use runner_core::{message, runner};
+use runner_core::pipeline::JournalState;
+use runner_core::ports::{DataDir, Identity, Launcher, Running};
+use runner_core::{Failure, message, runner};
 use runner_database::contents;
 use runner_launch::recovery::Staging;
 use runner_recovery::{Recovery, StoredMember};

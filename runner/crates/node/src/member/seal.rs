@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use runner_core::Failure;
 use runner_core::code::Code;
-use runner_core::pipeline::Failure;
 use runner_launch::foreign::{Rival, find_founders, find_founding_drop_ins, find_rivals};
 use runner_launch::{describe_seal, is_sealed};
 use runner_policy::defaults::Defaults;

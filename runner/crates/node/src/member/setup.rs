@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use runner_core::cluster::Member;
 use runner_core::message::Message;
-use runner_core::pipeline::{DataDir, Failure, Journal, JournalState, RunPlan};
-use runner_core::{message, runner};
+use runner_core::pipeline::{Journal, JournalState, RunPlan};
+use runner_core::ports::DataDir;
+use runner_core::{Failure, message, runner};
 use runner_launch::MemberConfig;
 use runner_tls::ClientTls;
 use tempfile::TempDir;

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use runner_config::policy::Backup;
+use runner_core::Failure;
 use runner_core::cluster::Member;
-use runner_core::pipeline::Failure;
-use runner_core::requirement::AppliedPolicy;
-use runner_core::summary::StandingPolicy;
+use runner_core::cluster::requirement::AppliedPolicy;
+use runner_core::policy::summary::StandingPolicy;
 use runner_kubernetes::KubernetesSettings;
 use runner_policy::choice::{NodePolicy, PluginInput};
 use runner_policy::chosen_plugin::ChosenPlugin;

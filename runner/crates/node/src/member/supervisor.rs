@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 use runner_core::code::Code;
 use runner_core::diagnosis::Cause;
 use runner_core::message::Verb;
-use runner_core::pipeline::Failure;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 
 /// Where both keep etcd's data and its file `config`, below their own folder.
 const DATA_SUFFIX: &str = "server/db/etcd";

@@ -1,7 +1,7 @@
 //! A promotion or a removal as a command asks for it. Such a change can be made from any machine.
 
 use runner_config::clusters::ClusterEntry;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_policy::defaults::Defaults;
 use runner_policy::request::PolicyRequest;
 use runner_policy::set::{PolicySet, Sources};

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use runner_config::clusters::ClusterEntry;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_kubernetes::KubernetesSettings;
 use runner_policy::defaults::Defaults;
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use crate::connection::etcd_user::{PASSWORD, USER};
 use crate::connection::urls::parse_endpoint;
 use runner_config::clusters::{ClusterEntry, ClusterList};
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_policy::request::is_policy;

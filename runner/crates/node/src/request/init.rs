@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use runner_config::kubeadm::NodeKind;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_core::terms::LauncherKind;
 
 use super::kubeadm::KubeadmRequest;

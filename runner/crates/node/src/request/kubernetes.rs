@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_kubernetes::{Api, KubernetesSettings, client};
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_tls::ClientTls;

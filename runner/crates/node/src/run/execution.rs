@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use runner_core::pipeline::{
-    Failure, Interrupt, Journal, Launcher, Operation, Outcome, Pipeline, Platform, RunPlan, Services, Trial,
-};
+use runner_core::Failure;
+use runner_core::pipeline::{Interrupt, Journal, Operation, Pipeline, RunPlan, Services, Trial};
+use runner_core::ports::{Launcher, Platform};
+use runner_core::terms::Outcome;
 use runner_core::workflow::{Join, Promotion, Removal, Workflow};
 use runner_host::Recorder;
 use runner_kubernetes::KubernetesSession;

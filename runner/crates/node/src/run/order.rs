@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use runner_core::event::{Event, EventSink};
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Finding, RunPlan, Services};
+use runner_core::pipeline::{RunPlan, Services};
 use runner_core::workflow::Workflow;
+use runner_core::{Failure, Finding};
 use runner_host::Recorder;
 use runner_kubernetes::KubernetesSession;
 use runner_policy::Policy;

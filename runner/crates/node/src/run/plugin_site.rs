@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use runner_core::Failure;
 use runner_core::event::NullSink;
-use runner_core::pipeline::Failure;
 use runner_kubernetes::KubernetesSettings;
 use runner_policy::defaults::Defaults;
 use runner_policy::site::PluginSite;

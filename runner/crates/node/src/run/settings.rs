@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::pipeline::Finding;
+use runner_core::Finding;
 use runner_kubernetes::KubernetesSettings;
 use runner_policy::choice::NodePolicy;
 use runner_policy::defaults::Defaults;

@@ -5,8 +5,9 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::time::Duration;
 
 use runner_config::policy::{HumanDuration, Watch};
-use runner_core::pipeline::{Failure, Interrupt, Outcome, RunLimits, RunPlan};
-use runner_core::terms::RunKind;
+use runner_core::Failure;
+use runner_core::pipeline::{Interrupt, RunLimits, RunPlan};
+use runner_core::terms::{Outcome, RunKind};
 use runner_core::workflow::{Join, Role};
 use runner_launch::ExternalConfig;
 use runner_policy::effective::WatchFlags;

@@ -5,8 +5,10 @@
 
 use std::path::{Path, PathBuf};
 
+use runner_core::Failure;
 use runner_core::cluster::MemberId;
-use runner_core::pipeline::{Failure, Journal, JournalState, Outcome};
+use runner_core::pipeline::{Journal, JournalState};
+use runner_core::terms::Outcome;
 
 use super::{MemberState, StateDir, open};
 

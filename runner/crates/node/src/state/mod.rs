@@ -4,8 +4,8 @@ use std::fs::{DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use runner_core::pipeline::{Beginning, Failure, Journal, JournalError, Peeked, journal_failure};
-use runner_core::{message, runner};
+use runner_core::pipeline::{Beginning, Journal, JournalError, Peeked, journal_failure};
+use runner_core::{Failure, message, runner};
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_recovery::Recovery;

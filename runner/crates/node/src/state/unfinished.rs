@@ -2,8 +2,8 @@
 
 use runner_core::cluster::{MemberId, View};
 use runner_core::code::Code;
-use runner_core::pipeline::{Failure, Finding, JournalState};
-use runner_core::{message, runner};
+use runner_core::pipeline::JournalState;
+use runner_core::{Failure, Finding, message, runner};
 use runner_recovery::Recovery;
 use serde::Serialize;
 

@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
+use runner_core::Finding;
 use runner_core::code::Code;
-use runner_core::pipeline::Finding;
 
 const LIST_REMEDY: &str = "put the members that stay into --etcd-servers of each API server, and into etcd.external.endpoints \
     in the ConfigMap kubeadm-config";

@@ -1,7 +1,7 @@
 //! Compares this node's static pods with those of an old node, before the join changes anything.
 
+use runner_core::Finding;
 use runner_core::code::Code;
-use runner_core::pipeline::Finding;
 use runner_core::text::one_line;
 use runner_kubernetes::static_pods::{API_SERVER, ETCD, Flags};
 

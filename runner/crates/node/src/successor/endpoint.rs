@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
+use runner_core::Finding;
 use runner_core::cluster::{Cluster as _, Member, MemberId, View};
 use runner_core::code::Code;
-use runner_core::pipeline::Finding;
 use runner_core::url::host;
 use runner_etcd::EtcdCluster;
 use runner_kubernetes::static_pods::{API_SERVER, StaticPod};

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 
 use runner_config::document::MAX_SIZE;
 use runner_core::code::Code;
-use runner_core::pipeline::Finding;
-use runner_core::user_file;
+use runner_core::{Finding, user_file};
 use runner_kubernetes::static_pods::{API_SERVER, ETCD, StaticPod};
 
 const DEFAULT_API_PORT: u16 = 6443;

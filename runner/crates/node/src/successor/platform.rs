@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use runner_core::Finding;
 use runner_core::cluster::{Member, View};
 use runner_core::message::Message;
-use runner_core::pipeline::{Finding, Newcomer, Platform, SuccessorNode};
+use runner_core::policy::Newcomer;
+use runner_core::ports::{Platform, SuccessorNode};
 use runner_etcd::EtcdCluster;
 
 use super::endpoint::EndpointCheck;

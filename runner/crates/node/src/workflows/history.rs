@@ -3,11 +3,11 @@
 use std::fs::File;
 use std::path::Path;
 
+use runner_core::cluster::history::{ClusterHistory, HistoryReport};
 use runner_core::cluster::{Cluster, MemberId, View};
 use runner_core::diagnosis::{Known, RecoveryClient, diagnose};
-use runner_core::history::{ClusterHistory, HistoryReport};
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::{message, runner};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, message, runner};
 use runner_database::stored;
 use runner_recovery::Snapshot;
 

@@ -3,20 +3,18 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use runner_core::close::record_founding;
 use runner_core::cluster::remedy::Remedy;
 use runner_core::cluster::{MemberId, MemberList, Version};
+use runner_core::event::run_log::RunLog;
 use runner_core::message::Only;
 use runner_core::pipeline::adoption::incomplete;
-use runner_core::pipeline::{
-    DataDir, Discard, Failure, Guarded, Identity, JournalState, Launcher, MemberSpec, Outcome, RunLimits, RunPlan, Running,
-    Severity, Started,
-};
-use runner_core::run_log::RunLog;
-use runner_core::serving::{AtRefusal, wait_until_serving};
-use runner_core::terms::{RunKind, Step};
+use runner_core::pipeline::close::record_founding;
+use runner_core::pipeline::serving::{AtRefusal, wait_until_serving};
+use runner_core::pipeline::{JournalState, RunLimits, RunPlan};
+use runner_core::ports::{DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started};
+use runner_core::terms::{Outcome, RunKind, Severity, Step};
 use runner_core::text::{get_authority, quote_for_shell};
-use runner_core::{Problem, human, message, runner};
+use runner_core::{Failure, Problem, human, message, runner};
 use runner_launch::{Installation, MEMBER_FILES_HINT, PodRestart, SystemdLauncher};
 use runner_policy::paths::absolute;
 use runner_tls::pki::Pki;

@@ -3,8 +3,9 @@
 use crate::connection::trust::Trust;
 use crate::member::faults::{find_faults, find_stop};
 use crate::member::installer::Installer;
+use runner_core::Failure;
 use runner_core::diagnosis::{CertificateFile, Known};
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::terms::Outcome;
 use runner_kubernetes::KubernetesSettings;
 use runner_tls::pki;
 use runner_tls::pki::renew::{advise_renewal, list_certificates};

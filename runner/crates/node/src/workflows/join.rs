@@ -1,8 +1,10 @@
 //! Runs the pipeline for this node's member.
 
+use runner_core::Failure;
 use runner_core::cluster::View;
 use runner_core::diagnosis::OldMembers;
-use runner_core::pipeline::{Failure, Journal, JournalState, Operation, Outcome, RunPlan, Trial};
+use runner_core::pipeline::{Journal, JournalState, Operation, RunPlan, Trial};
+use runner_core::terms::Outcome;
 use runner_core::workflow::{Join, Workflow};
 
 use crate::connection::trust::Trust;

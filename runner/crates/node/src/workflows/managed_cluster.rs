@@ -3,10 +3,13 @@
 
 use std::sync::Arc;
 
-use runner_core::change::ChangeKind;
-use runner_core::pipeline::{Failure, Finding, Interrupt, Outcome, Platform, RunLimits, RunPlan, Trial};
-use runner_core::policy_keys::StoredEntry;
+use runner_core::cluster::policy_keys::StoredEntry;
+use runner_core::pipeline::{Interrupt, RunLimits, RunPlan, Trial};
+use runner_core::policy::change::ChangeKind;
+use runner_core::ports::Platform;
+use runner_core::terms::Outcome;
 use runner_core::workflow::{Promotion, Removal, Workflow};
+use runner_core::{Failure, Finding};
 use runner_kubernetes::KubernetesSettings;
 use runner_policy::defaults::Defaults;
 use runner_policy::effective::GivenTimeout;

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner_config::clusters::ClusterEntry;
+use runner_core::Failure;
 use runner_core::code::Code;
 use runner_core::diagnosis::{CertificateFile, Diagnosis, Known, diagnose_briefly};
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Severity};
+use runner_core::terms::Severity;
 use runner_tls::pki;
 use serde::Serialize;
 use tokio::sync::Semaphore;

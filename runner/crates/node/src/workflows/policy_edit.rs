@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use runner_core::cluster::history::{ClusterHistory, EntryKind, HistoryEntry, HistoryWrite};
+use runner_core::cluster::policy_keys::{PolicyKeys, StoredPolicy};
+use runner_core::cluster::requirement::{PolicyId, Requirement};
 use runner_core::cluster::{Cluster as _, ClusterError, MemberList, Reason, View};
-use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, HistoryWrite};
-use runner_core::pipeline::{Failure, Outcome, observe_led};
-use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
-use runner_core::requirement::{PolicyId, Requirement};
-use runner_core::run_log::RunLog;
-use runner_core::terms::RunKind;
-use runner_core::{Problem, message, runner};
+use runner_core::event::run_log::RunLog;
+use runner_core::pipeline::observe_led;
+use runner_core::terms::{Outcome, RunKind};
+use runner_core::{Failure, Problem, message, runner};
 use runner_etcd::EtcdCluster;
 
 /// How often the keys are read and written while others change them, too, as a playbook does from all of its nodes. An attempt fails

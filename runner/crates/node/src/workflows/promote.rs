@@ -1,10 +1,11 @@
 //! Promotes a learner that runs on any machine.
 
-use runner_core::change::ChangeKind;
 use runner_core::cluster::{Cluster, Member, View};
-use runner_core::message;
-use runner_core::pipeline::{Failure, Outcome, RunPlan, find_member, observe_led};
+use runner_core::pipeline::{RunPlan, find_member, observe_led};
+use runner_core::policy::change::ChangeKind;
+use runner_core::terms::Outcome;
 use runner_core::workflow::{Initiator, Promotion, Workflow, check_lost_voter, check_promotable};
+use runner_core::{Failure, message};
 
 use super::managed_cluster::ManagedCluster;
 use crate::host::{Host, Interruptible};

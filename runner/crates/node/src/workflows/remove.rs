@@ -1,12 +1,13 @@
 //! Removes a member of a cluster, from any machine.
 
-use runner_core::change::ChangeKind;
 use runner_core::cluster::View;
 use runner_core::cluster::oracle::{Change, Situation};
 use runner_core::diagnosis::{Links, OldMembers, RecoveryClient, describe_old, explain_refused_removal};
-use runner_core::message;
-use runner_core::pipeline::{Failure, Outcome, RunPlan, find_member, is_listed, observe_led};
+use runner_core::pipeline::{RunPlan, find_member, is_listed, observe_led};
+use runner_core::policy::change::ChangeKind;
+use runner_core::terms::Outcome;
 use runner_core::workflow::{Removal, RemovalCondition, Workflow, check_removal, choose_removal_condition};
+use runner_core::{Failure, message};
 
 use super::managed_cluster::ManagedCluster;
 use crate::host::{Host, Interruptible};

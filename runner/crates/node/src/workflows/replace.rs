@@ -1,8 +1,10 @@
 //! Joins this node in the place of another member.
 
-use runner_core::change::ChangeKind;
+use runner_core::Failure;
 use runner_core::cluster::View;
-use runner_core::pipeline::{Failure, Outcome, Replaced, Trial, find_member, is_listed, observe_led, plan_replacement};
+use runner_core::pipeline::{Replaced, Trial, find_member, is_listed, observe_led, plan_replacement};
+use runner_core::policy::change::ChangeKind;
+use runner_core::terms::Outcome;
 use runner_core::workflow::{Join, Workflow};
 
 use super::history::check_was_member;

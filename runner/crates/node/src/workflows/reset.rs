@@ -2,9 +2,11 @@
 //! member in the cluster's member list if the node is not registered yet.
 
 use async_trait::async_trait;
-use runner_core::Problem;
-use runner_core::close::{NodeFiles, Notice, was_reset};
-use runner_core::pipeline::{Discard, Failure, Identity, JournalState, Operation, Outcome};
+use runner_core::pipeline::close::{NodeFiles, Notice, was_reset};
+use runner_core::pipeline::{JournalState, Operation};
+use runner_core::ports::{Discard, Identity};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, Problem};
 use runner_launch::StaticPodLauncher;
 
 use super::join::execute_run;

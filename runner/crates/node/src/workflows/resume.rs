@@ -1,8 +1,9 @@
 //! Goes on with an unfinished join, undoes it, or closes it.
 
-use runner_core::close::{self, NodeFiles as _};
-use runner_core::pipeline::{Failure, JournalState, Operation, Outcome};
-use runner_core::{Problem, message, runner};
+use runner_core::pipeline::close::NodeFiles as _;
+use runner_core::pipeline::{JournalState, Operation, close};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, Problem, message, runner};
 use runner_launch::UNFINISHED;
 use runner_policy::profile_rules;
 use runner_policy::resumption::GivenPolicy;

@@ -6,11 +6,11 @@ use std::time::Duration;
 use runner_core::cluster::{Class, Member, MemberId};
 use runner_core::code::Code;
 use runner_core::message::Message;
-use runner_core::pipeline::{
-    DataDir, Failure, FromData, JournalState, Launcher, Outcome, RunPlan, Running, start_from_data,
-};
-use runner_core::serving::{AtRefusal, wait_until_serving};
-use runner_core::{message, runner};
+use runner_core::pipeline::serving::{AtRefusal, wait_until_serving};
+use runner_core::pipeline::{FromData, JournalState, RunPlan, start_from_data};
+use runner_core::ports::{DataDir, Launcher, Running};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, message, runner};
 use runner_launch::recovery::find_hold;
 use runner_launch::{ExitLog, Installation};
 use tokio::time::{Instant, sleep};

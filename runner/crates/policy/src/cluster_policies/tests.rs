@@ -1,6 +1,6 @@
+use runner_core::cluster::policy_keys::StoredEntry;
 use runner_core::code::Code;
 use runner_core::message::testing::Plain as _;
-use runner_core::policy_keys::StoredEntry;
 
 use super::*;
 use crate::defaults::Defaults;

@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use runner_config::policy::{Backup, Watch};
 use runner_config::profile::ProfileFile;
-use runner_core::pipeline::{Failure, Gate, OnApprovalTimeout, RunLimits, SilentLearner, StaleLearner, Timeouts};
-use runner_core::terms::LauncherKind;
+use runner_core::Failure;
+use runner_core::pipeline::{RunLimits, Timeouts};
+use runner_core::policy::Gate;
+use runner_core::terms::{LauncherKind, OnApprovalTimeout, SilentLearner, StaleLearner};
 use runner_etcd::LOCK_PREFIX;
 use runner_kubernetes::{Names, client};
 use runner_launch::{KUBELET_CONFIG, StaticPodConfig, UNIT_DIR};

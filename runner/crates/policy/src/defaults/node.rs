@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use runner_config::kubeadm::{CertificateSettings, MergedUrls};
 use runner_core::code::Code;
-use runner_core::pipeline::{Failure, Finding};
 use runner_core::terms::LauncherKind;
+use runner_core::{Failure, Finding};
 use runner_launch::kubeadm::{DefaultAddress, shell};
 use runner_launch::{PodPatch, listen_client_urls};
 use runner_tls::pki::Pki;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use runner_config::policy;
 use runner_config::profile::{AbsolutePath, Floors, PkiName, PkiNames, ProfileFile, Program};
-use runner_core::pipeline::Gate;
+use runner_core::policy::Gate;
 use runner_tls::pki::{GivenFiles, Layout};
 
 use super::Defaults;

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use runner_config::policy::Watch;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_core::terms::LauncherKind;
 use runner_tls::pki::Pki;
 

@@ -1,7 +1,8 @@
 //! Combines a watcher's arguments with the section `watch` of its policies.
 
 use runner_config::policy::{HumanDuration, Watch};
-use runner_core::pipeline::{Failure, Selector};
+use runner_core::Failure;
+use runner_core::cluster::Selector;
 
 use super::choose;
 

@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 
 use runner_config::policy::{Diagnostic, Plugin, PolicyFile};
 use runner_config::trust::TrustEntry;
-use runner_core::Problem;
-use runner_core::pipeline::Failure;
+use runner_core::{Failure, Problem};
 use runner_host::Builtin;
 use runner_supply::{PolicyComponent, SignedPolicy, Store};
 

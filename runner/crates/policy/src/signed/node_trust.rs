@@ -4,8 +4,7 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use runner_config::trust::{TrustEntry, TrustFile};
-use runner_core::pipeline::Failure;
-use runner_core::{Problem, message};
+use runner_core::{Failure, Problem, message};
 use runner_supply::{Access, PublicKey, Reference};
 
 use crate::defaults::Defaults;

@@ -7,8 +7,8 @@ use runner_config::policy::Spec;
 use runner_config::trust::SecretName;
 use runner_core::code::Code;
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::{Problem, message, runner};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, Problem, message, runner};
 use runner_supply::{Reference, SupplyError};
 
 use super::node_trust::{TRUST_VARIABLE, name_repository};

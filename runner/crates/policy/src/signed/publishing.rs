@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use runner_core::pipeline::Failure;
-use runner_core::policy_keys::StoredPolicy;
+use runner_core::Failure;
+use runner_core::cluster::policy_keys::StoredPolicy;
 use runner_host::{Builtin, MAX_SIZE};
 use runner_supply::{self as supply, Digest, PolicyComponent, PolicyDocument, Reference, Store};
 

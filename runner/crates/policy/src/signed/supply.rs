@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use runner_config::policy::Spec;
 use runner_config::trust::TrustEntry;
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::policy_keys::{StoredPolicy, refuse_stored};
-use runner_core::{Problem, message};
+use runner_core::cluster::policy_keys::{StoredPolicy, refuse_stored};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, Problem, message};
 use runner_supply::{Bundle, PolicyBundle, ProgressFn, Reference, SignedPolicy, Store, SupplyError, UnverifiedPolicy};
 
 use super::conversion::{convert, refuse_banned};

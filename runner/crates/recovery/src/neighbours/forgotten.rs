@@ -9,9 +9,8 @@ use runner_core::cluster::{Member, MemberList};
 use runner_core::code::Code;
 use runner_core::diagnosis::{Fact, RecoveryClient, Survey, Witness};
 use runner_core::message::Message;
-use runner_core::pipeline::Failure;
 use runner_core::text::quote_for_shell;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 
 use super::{format_ignored, is_among};
 use crate::StoredMember;

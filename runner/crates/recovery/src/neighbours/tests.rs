@@ -1,10 +1,10 @@
 //! Pins the words of each refusal.
 
-use runner_core::cluster::MemberId;
+use runner_core::cluster::stored_key::KeyError;
+use runner_core::cluster::{MemberId, stored_key};
 use runner_core::diagnosis::{Lineage, Origin, Strength};
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::Identity;
-use runner_core::stored_key::{self, KeyError};
+use runner_core::ports::Identity;
 use serde_json::json;
 
 use super::*;

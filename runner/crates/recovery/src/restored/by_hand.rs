@@ -8,8 +8,8 @@ use std::path::Path;
 use runner_core::cluster::{Member, MemberList};
 use runner_core::code::Code;
 use runner_core::diagnosis::{Command, Lineage, RecoveryClient, Survey, Verdict, decide, make_entry};
-use runner_core::pipeline::{Failure, RunPlan};
-use runner_core::{message, runner};
+use runner_core::pipeline::RunPlan;
+use runner_core::{Failure, message, runner};
 use runner_database::stored;
 
 use crate::installed::read_file;

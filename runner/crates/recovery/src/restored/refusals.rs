@@ -4,9 +4,8 @@ use runner_core::cluster::MemberId;
 use runner_core::code::Code;
 use runner_core::diagnosis::{Comparison, Fact, Origin};
 use runner_core::message::Message;
-use runner_core::pipeline::Failure;
 use runner_core::text::quote_for_shell;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 
 const GIVE_UP_HINT: &str = "only if all writes that the other cluster lacks may be lost: stop etcd permanently on every node \
     of this member's cluster, and move their data aside; then join those nodes to the other cluster";

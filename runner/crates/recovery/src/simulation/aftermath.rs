@@ -6,7 +6,7 @@ use runner_core::cluster::MemberId;
 use runner_core::code::Code;
 use runner_core::diagnosis::OldMembers;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 use super::client::Client;
 use super::operator::{Operator, Source, make_plan};

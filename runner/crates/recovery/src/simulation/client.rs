@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use jiff::Timestamp;
+use runner_core::cluster::history::{ClusterHistory, HistoryWrite};
+use runner_core::cluster::metrics::{Scrape, Series};
+use runner_core::cluster::policy_keys::PolicyKeys;
 use runner_core::cluster::{
     Alarm, Cluster, ClusterError, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result,
 };
 use runner_core::diagnosis::{Origin, OriginsError, RecoveryClient};
-use runner_core::history::{ClusterHistory, HistoryWrite};
-use runner_core::metrics::{Scrape, Series};
-use runner_core::policy_keys::PolicyKeys;
 use tokio::time::sleep;
 
 use super::world::{Data, Process, State, World, find_host};

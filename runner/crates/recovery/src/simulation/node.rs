@@ -5,10 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use runner_core::Problem;
+use runner_core::cluster::history::HistoryEntry;
 use runner_core::diagnosis::Fence;
-use runner_core::history::HistoryEntry;
-use runner_core::pipeline::{Failure, Identity, Interrupt, MemberSpec, Outcome};
+use runner_core::pipeline::Interrupt;
+use runner_core::ports::{Identity, MemberSpec};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, Problem};
 use runner_database::stored::Recoveries;
 use runner_launch::recovery::Programs;
 use tokio::sync::Notify;

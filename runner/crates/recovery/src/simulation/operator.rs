@@ -5,13 +5,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use runner_core::Failure;
 use runner_core::cluster::MemberList;
 use runner_core::code::Code;
 use runner_core::diagnosis::{Diagnosis, Known, diagnose};
 use runner_core::message::Message;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{Failure, Identity, Interrupt, Outcome, RunLimits, RunPlan};
-use runner_core::terms::Step;
+use runner_core::pipeline::{Interrupt, RunLimits, RunPlan};
+use runner_core::ports::Identity;
+use runner_core::terms::{Outcome, Step};
 use tokio::sync::Notify;
 
 use super::client::Client;

@@ -4,7 +4,8 @@ use std::io;
 use std::path::Path;
 
 use jiff::Timestamp;
-use runner_core::pipeline::{Beginning, Journal, JournalState, Outcome, RunPlan};
+use runner_core::pipeline::{Beginning, Journal, JournalState, RunPlan};
+use runner_core::terms::Outcome;
 use runner_core::workflow::Join;
 
 use super::Run;

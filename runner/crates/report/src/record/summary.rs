@@ -1,11 +1,11 @@
 //! The parts of a record that the report of a run needs. They are written and read with the same types.
 
 use jiff::Timestamp;
-use runner_core::change::Labels;
 use runner_core::cluster::MemberList;
-use runner_core::pipeline::Gate;
-use runner_core::requirement::AppliedPolicy;
-use runner_core::summary::{Author, RunSummary};
+use runner_core::cluster::requirement::AppliedPolicy;
+use runner_core::policy::Gate;
+use runner_core::policy::change::Labels;
+use runner_core::policy::summary::{Author, RunSummary};
 use serde::{Deserialize, Serialize};
 
 /// How many samples of the lag are kept: about one for every other pixel of the chart.

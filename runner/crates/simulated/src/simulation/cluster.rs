@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use runner_core::history::{ClusterHistory, HistoryWrite};
-use runner_core::metrics::{Reading, Scrape, Series};
-use runner_core::policy_keys::PolicyKeys;
+use runner_core::cluster::history::{ClusterHistory, HistoryWrite};
+use runner_core::cluster::metrics::{Reading, Scrape, Series};
+use runner_core::cluster::policy_keys::PolicyKeys;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::answers::{self, TIMED_OUT_APPLY};

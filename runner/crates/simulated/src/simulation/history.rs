@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use runner_core::history::{ClusterHistory, EntryKind, HistoryWrite, MemberRequest, MemberRole};
+use runner_core::cluster::history::{ClusterHistory, EntryKind, HistoryWrite, MemberRequest, MemberRole};
 
 use super::{MutationKind, Simulation};
 

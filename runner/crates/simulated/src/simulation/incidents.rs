@@ -1,13 +1,12 @@
 //! How an incident changes the simulated world.
 
-use super::By;
-use super::MutationKind;
 use super::faults::Incident;
 use super::members::{Progress, Proposal};
 use super::state::{Pending, State};
+use super::{By, MutationKind};
 use runner_core::cluster::oracle::Change;
 use runner_core::cluster::{Alarm, MemberId};
-use runner_core::pipeline::DataDir;
+use runner_core::ports::DataDir;
 
 impl State {
     pub(super) fn befall(&mut self, incident: Incident) {

@@ -13,11 +13,11 @@ use super::calls::{Caller, failed, lost};
 use super::faults::{Fault, Op};
 use super::node::{Data, Node};
 use super::state::{Done, LaunchCall, Pending, State};
-use runner_core::Problem;
 use runner_core::cluster::{Member, MemberId, Reason};
-use runner_core::pipeline::{
-    DEFAULT_ELECTION_TIMEOUT, DataDir, Discard, Finding, Guarded, Identity, Launcher, MemberSpec, Running, Started,
+use runner_core::ports::{
+    DEFAULT_ELECTION_TIMEOUT, DataDir, Discard, Guarded, Identity, Launcher, MemberSpec, Running, Started,
 };
+use runner_core::{Finding, Problem};
 
 /// Starts and stops etcd on one simulated machine. The machine outlives the launcher: a process that it started keeps
 /// running after it is dropped.

@@ -11,7 +11,7 @@ use super::calls::{Attempt, Caller};
 use super::faults::Op;
 use super::state::State;
 use runner_core::cluster::{AlarmKind, Result};
-use runner_core::pipeline::{JoinLock, Queue};
+use runner_core::ports::{JoinLock, Queue};
 
 /// One run's place in the queue.
 #[derive(Clone, Debug)]

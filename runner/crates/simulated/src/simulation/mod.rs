@@ -39,9 +39,9 @@ pub use launcher::SimulatedLauncher;
 pub use lock::SimulatedLock;
 pub use rules::CatchUp;
 
+use runner_core::cluster::policy_keys::PolicyKeys;
 use runner_core::cluster::{MemberId, MemberList, Reason};
-use runner_core::pipeline::DataDir;
-use runner_core::policy_keys::PolicyKeys;
+use runner_core::ports::DataDir;
 use state::State;
 
 mod answers;
@@ -158,7 +158,7 @@ pub enum By {
 
 impl Simulation {
     /// Makes the cluster require a policy.
-    pub fn require(&self, requirement: runner_core::requirement::Requirement) {
+    pub fn require(&self, requirement: runner_core::cluster::requirement::Requirement) {
         self.edit_policy_keys(|keys| keys.with_required(&requirement.policies, false, true).unwrap());
     }
 

@@ -7,7 +7,7 @@ use super::raft::is_cut;
 use super::rules::{self, CatchUp};
 use super::state::{Done, LaunchCall, Pending, State};
 use runner_core::cluster::{MemberId, MemberMetrics, Version};
-use runner_core::pipeline::{Identity, MemberSpec};
+use runner_core::ports::{Identity, MemberSpec};
 
 /// What the data directory holds.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,10 +1,10 @@
 //! The records of recoveries, which a watcher reads. The crate `recovery` has a simulation of its own for the recovery itself.
 
 use async_trait::async_trait;
+use runner_core::cluster::history::HistoryWrite;
+use runner_core::cluster::policy_keys::PolicyKeys;
 use runner_core::cluster::{Alarm, Result};
 use runner_core::diagnosis::{Origin, OriginsError, RecoveryClient};
-use runner_core::history::HistoryWrite;
-use runner_core::policy_keys::PolicyKeys;
 
 use super::SimulatedCluster;
 

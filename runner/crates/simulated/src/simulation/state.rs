@@ -17,7 +17,7 @@ use super::members::{Entry, Outcome, Proposal};
 use super::node::{Data, Node};
 use super::{Call, Mutation};
 use runner_core::cluster::{Alarm, MemberId, MemberList};
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 /// The time at which the world's clock starts. It is not zero, so that there can be connections that are already old.
 pub(super) const ORIGIN: Duration = Duration::from_secs(3600);
@@ -50,7 +50,7 @@ pub(super) enum Pending {
 /// A change that a launcher makes.
 #[derive(Clone, Debug)]
 pub(super) enum LaunchCall {
-    Start(Box<runner_core::pipeline::MemberSpec>),
+    Start(Box<runner_core::ports::MemberSpec>),
     Stop(Identity),
     Discard { whose: Identity, folder: bool },
 }

@@ -6,7 +6,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::pipeline::{Backup, Backups, JoinLock as _, Operation, Source, Tell, Verdict};
+use runner_core::cluster::Source;
+use runner_core::pipeline::Operation;
+use runner_core::policy::Verdict;
+use runner_core::ports::{Backup, Backups, JoinLock as _, Tell};
 use runner_core::terms::Outcome;
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Moment, Simulation};

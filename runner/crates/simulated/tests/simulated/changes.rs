@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::change::{Change, ChangeKind, InitiatorKind, Labels};
+use runner_core::cluster::{NodeMetadata, NodeSource};
 use runner_core::event::EventKind;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{NodeMetadata, NodeSource, Operation, Verdict};
+use runner_core::pipeline::Operation;
+use runner_core::policy::Verdict;
+use runner_core::policy::change::{Change, ChangeKind, InitiatorKind, Labels};
 use runner_core::terms::Outcome;
 use runner_core::workflow::{RemovalCondition, Role};
 use runner_simulated::watch::watch_until_promotion;

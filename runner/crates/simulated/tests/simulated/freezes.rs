@@ -3,10 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use runner_core::change::ChangeKind;
-use runner_core::pipeline::{Gate, JoinLock as _, Operation, PluginFinding, Verdict};
-use runner_core::policy_keys::StoredPolicy;
-use runner_core::requirement::{AppliedPolicy, PolicyId, Requirement};
+use runner_core::PluginFinding;
+use runner_core::cluster::policy_keys::StoredPolicy;
+use runner_core::cluster::requirement::{AppliedPolicy, PolicyId, Requirement};
+use runner_core::pipeline::Operation;
+use runner_core::policy::change::ChangeKind;
+use runner_core::policy::{Gate, Verdict};
+use runner_core::ports::JoinLock as _;
 use runner_core::terms::{OnApprovalTimeout, Outcome};
 use runner_core::workflow::{Initiator, RemovalCondition};
 use runner_simulated::policy::{StoredRules, Verdicts};

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use runner_core::change::ChangeKind;
+use runner_core::cluster::history::{EntryKind, MemberRequest, MemberRole, RecentHistory};
 use runner_core::cluster::{Cluster as _, Reason};
-use runner_core::history::{EntryKind, MemberRequest, MemberRole, RecentHistory};
-use runner_core::pipeline::{Operation, Verdict};
+use runner_core::pipeline::Operation;
+use runner_core::policy::Verdict;
+use runner_core::policy::change::ChangeKind;
 use runner_core::terms::Outcome;
 use runner_core::workflow::RemovalCondition;
 use runner_simulated::watch::watch_until_promotion;
@@ -41,7 +42,11 @@ fn plan_removal(world: &World, run: &str, voter: usize) -> World {
 async fn begin_history(world: &World) {
     let before = world.simulation.read_stored_history();
     let mut after = before.clone();
-    after.append(runner_core::history::HistoryEntry::of_command(EntryKind::Policy, "stored", &world.simulation.members()));
+    after.append(runner_core::cluster::history::HistoryEntry::of_command(
+        EntryKind::Policy,
+        "stored",
+        &world.simulation.members(),
+    ));
     let write = before.plan_write(&after).unwrap();
     world.cluster().write_history(&world.plan().endpoints[0], &write).await.unwrap().unwrap();
 }

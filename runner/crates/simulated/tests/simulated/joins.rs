@@ -2,12 +2,15 @@
 
 use std::time::Duration;
 
+use runner_core::PluginFinding;
 use runner_core::cluster::remedy::Remedy;
 use runner_core::cluster::{AlarmKind, Reason};
 use runner_core::event::EventKind;
 use runner_core::message::Only;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{DataDir, Interrupt, Operation, PluginFinding, Verdict};
+use runner_core::pipeline::{Interrupt, Operation};
+use runner_core::policy::Verdict;
+use runner_core::ports::DataDir;
 use runner_core::terms::{Outcome, Severity, StaleLearner, Step};
 use runner_simulated::remedies::list_remedies;
 use runner_simulated::{Faults, Incident, Moment, MutationKind, Op, Simulation, When};

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use runner_core::cluster::MemberId;
-use runner_core::pipeline::{DataDir, JoinLock as _, Operation, Replaced};
+use runner_core::pipeline::{Operation, Replaced};
+use runner_core::ports::{DataDir, JoinLock as _};
 use runner_core::workflow::Initiator;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Simulation};

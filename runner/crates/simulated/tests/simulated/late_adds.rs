@@ -3,7 +3,8 @@
 
 use std::time::Duration;
 
-use runner_core::pipeline::{Operation, Verdict};
+use runner_core::pipeline::Operation;
+use runner_core::policy::Verdict;
 use runner_core::terms::Outcome;
 use runner_simulated::{Fault, Faults, Moment, Op};
 

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use runner_core::metrics::{MetricQuery, Series};
-use runner_core::pipeline::{Operation, Verdict};
+use runner_core::cluster::metrics::{MetricQuery, Series};
+use runner_core::pipeline::Operation;
+use runner_core::policy::Verdict;
 use runner_core::terms::Outcome;
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Op};

@@ -5,12 +5,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use runner_core::Problem;
 use runner_core::cluster::{Member, View};
 use runner_core::code::Code;
 use runner_core::message::Message;
-use runner_core::pipeline::{Conclusion, Failure, Finding, Newcomer, Operation, Platform, SuccessorNode};
+use runner_core::pipeline::{Conclusion, Operation};
+use runner_core::policy::Newcomer;
+use runner_core::ports::{Platform, SuccessorNode};
 use runner_core::terms::Outcome;
+use runner_core::{Failure, Finding, Problem};
 use runner_simulated::world::{VERSIONS, World, closed, virtually};
 use runner_simulated::{Faults, Incident, Moment};
 use tokio_util::sync::CancellationToken;

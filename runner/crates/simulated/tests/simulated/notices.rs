@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use runner_core::change::{Notice, Occasion};
-use runner_core::pipeline::{FaultKind, Operation, PluginFault, Verdict};
-use runner_core::terms::Outcome;
+use runner_core::pipeline::Operation;
+use runner_core::policy::change::{Notice, Occasion};
+use runner_core::policy::{PluginFault, Verdict};
+use runner_core::terms::{FaultKind, Outcome};
 use runner_core::workflow::RemovalCondition;
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{VERSIONS, World, closed, virtually};

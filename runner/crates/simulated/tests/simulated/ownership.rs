@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use runner_core::cluster::Cluster as _;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{Conclusion, DataDir, FromData, Interrupt, Operation, Verdict};
+use runner_core::pipeline::{Conclusion, FromData, Interrupt, Operation};
+use runner_core::policy::Verdict;
+use runner_core::ports::DataDir;
 use runner_core::terms::Outcome;
 use runner_simulated::{Fault, Faults, Incident, Moment, MutationKind, Op, When};
 
@@ -191,7 +193,7 @@ fn a_run_that_is_known_to_be_promoted_is_only_verified() {
             world.verdicts().findings.lock().unwrap().push(closed());
             let other = world.simulation.lock("another-run", "another-node");
             tokio::time::sleep(Duration::from_secs(60)).await;
-            runner_core::pipeline::JoinLock::try_acquire(&*other, &world.simulation.endpoints()[0]).await.unwrap();
+            runner_core::ports::JoinLock::try_acquire(&*other, &world.simulation.endpoints()[0]).await.unwrap();
             let began = tokio::time::Instant::now();
             let end = world.run(Operation::Resume).await;
             assert!(began.elapsed() < Duration::from_secs(10), "it waited for {:?}", began.elapsed());

@@ -5,11 +5,15 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use runner_core::Finding;
 use runner_core::cluster::{Member, MemberId, View};
 use runner_core::code::Code;
 use runner_core::message::Message;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{Finding, Newcomer, Operation, Outcome, Platform, Replaced, Severity, SuccessorNode};
+use runner_core::pipeline::{Operation, Replaced};
+use runner_core::policy::Newcomer;
+use runner_core::ports::{Platform, SuccessorNode};
+use runner_core::terms::{Outcome, Severity};
 use runner_simulated::world::{World, virtually};
 use runner_simulated::{Faults, Incident};
 

@@ -3,9 +3,11 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use runner_core::PluginFinding;
 use runner_core::event::EventKind;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{Operation, PluginFault, PluginFinding, Verdict, Waiver};
+use runner_core::pipeline::Operation;
+use runner_core::policy::{PluginFault, Verdict, Waiver};
 use runner_core::terms::{FaultKind, OnApprovalTimeout, Outcome, Severity, Step, VerdictKind};
 use runner_simulated::Faults;
 

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use runner_core::cluster::Reason;
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{Conclusion, Operation, Verdict};
+use runner_core::pipeline::{Conclusion, Operation};
+use runner_core::policy::Verdict;
 use runner_core::terms::{OnApprovalTimeout, Outcome};
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Incident, Op, When};

@@ -6,7 +6,8 @@ use std::time::Duration;
 use runner_core::cluster::Reason;
 use runner_core::code::Code;
 use runner_core::event::EventKind;
-use runner_core::pipeline::{Operation, Verdict};
+use runner_core::pipeline::Operation;
+use runner_core::policy::Verdict;
 use runner_core::terms::Outcome;
 use runner_simulated::{Fault, Faults, Incident, MutationKind, Op, Simulation, When};
 

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use runner_core::cluster::Reason;
 use runner_core::event::EventKind;
-use runner_core::pipeline::{JoinLock, Operation};
+use runner_core::pipeline::Operation;
+use runner_core::ports::JoinLock;
 use runner_core::terms::{Outcome, Step};
 use runner_simulated::{Fault, Faults, Incident, Moment, Op, SimulatedLock, When};
 

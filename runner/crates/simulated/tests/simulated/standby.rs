@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::{Operation, Verdict};
+use runner_core::pipeline::Operation;
+use runner_core::policy::Verdict;
 use runner_core::terms::{OnApprovalTimeout, Outcome};
 use runner_core::workflow::{Initiator, Join, Role, Workflow};
 use runner_simulated::world::{VERSIONS, World, virtually};

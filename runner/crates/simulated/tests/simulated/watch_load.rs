@@ -7,9 +7,9 @@ use std::task::Poll;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use runner_core::change::{Notice, Occasion};
 use runner_core::cluster::{Cluster, ClusterError, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result};
 use runner_core::pipeline::Absent;
+use runner_core::policy::change::{Notice, Occasion};
 use runner_simulated::overlay::{Overlaid, Overlay};
 use runner_simulated::watch::{WatchLog, watch_until_promotion};
 use runner_simulated::world::{VERSIONS, World, virtually};

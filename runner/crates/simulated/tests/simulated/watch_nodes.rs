@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
+use runner_core::cluster::{NodeMetadata, NodeSource};
 use runner_core::event::EventKind;
-use runner_core::pipeline::{NodeMetadata, NodeSource, Outcome};
+use runner_core::terms::Outcome;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Incident, MutationKind, When};
 use runner_watch::Wanted;

@@ -2,7 +2,7 @@
 
 use std::sync::Mutex;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_core::terms::Outcome;
 use runner_simulated::watch::watch_with_file;
 use runner_simulated::world::{VERSIONS, virtually};

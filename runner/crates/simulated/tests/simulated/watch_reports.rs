@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use runner_core::change::Occasion;
-use runner_core::pipeline::Verdict;
+use runner_core::policy::Verdict;
+use runner_core::policy::change::Occasion;
 use runner_simulated::watch::{WatchLog, watch_until_promotion};
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident};

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use runner_core::Problem;
-use runner_core::change::Occasion;
 use runner_core::cluster::{MemberId, MemberList};
 use runner_core::message::Message;
+use runner_core::policy::change::Occasion;
 use tokio::sync::mpsc;
 use tokio::sync::watch::{Receiver, Sender};
 

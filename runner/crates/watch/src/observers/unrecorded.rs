@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
+use runner_core::cluster::history::{ClusterHistory, EntryKind, HistoryEntry, Members, Scope};
+use runner_core::cluster::policy_keys::PolicyKeys;
 use runner_core::cluster::{Class, Result};
-use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, Members, Scope};
-use runner_core::policy_keys::PolicyKeys;
 use runner_core::{Problem, clock};
 use tokio::sync::watch::Sender;
 use tokio::time::{Instant, sleep};

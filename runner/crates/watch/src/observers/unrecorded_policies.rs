@@ -1,9 +1,9 @@
 //! Notices the changes of the stored policies that no command has recorded, and adds them to the cluster's history.
 
 use runner_core::cluster::Result;
-use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry};
-use runner_core::policy_keys::PolicyKeys;
-use runner_core::requirement::PolicyId;
+use runner_core::cluster::history::{ClusterHistory, EntryKind, HistoryEntry};
+use runner_core::cluster::policy_keys::PolicyKeys;
+use runner_core::cluster::requirement::PolicyId;
 
 use super::Sighting;
 

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use runner_core::change::{Notice, VoterNews};
 use runner_core::cluster::{Cluster, Member, MemberId, MemberList, quorum};
 use runner_core::message;
 use runner_core::message::Message;
 use runner_core::overload::MAX_LATENESS;
+use runner_core::policy::change::{Notice, VoterNews};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 

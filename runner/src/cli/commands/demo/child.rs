@@ -5,7 +5,9 @@ use std::io::Seek as _;
 use std::path::PathBuf;
 use std::process::Stdio;
 
-use runner_core::pipeline::{Failure, Interrupt, Outcome};
+use runner_core::Failure;
+use runner_core::pipeline::Interrupt;
+use runner_core::terms::Outcome;
 use runner_report::{ColorChoice, Printer};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::Command;

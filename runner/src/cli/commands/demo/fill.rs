@@ -7,7 +7,8 @@ use futures::stream::{self, StreamExt};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use rand::rngs::SmallRng;
 use rand::{RngCore, SeedableRng};
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::Failure;
+use runner_core::terms::Outcome;
 use runner_report::{Printer, human};
 
 /// The size of one value in bytes: large for speed, and well below the 1.5 MiB that etcd accepts in one request.

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use runner_core::message;
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, message};
 use runner_host as plugins;
 use runner_host::PluginSource;
 use runner_node::member::process::identify_program;

@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use runner_core::cluster::View;
-use runner_core::message;
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Interrupt, Outcome};
+use runner_core::pipeline::Interrupt;
+use runner_core::terms::Outcome;
+use runner_core::{Failure, message};
 use tokio_util::sync::CancellationToken;
 
 use super::child::{Children, Messages};

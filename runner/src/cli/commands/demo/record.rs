@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::terms::Word;
+use runner_core::Failure;
+use runner_core::terms::{Outcome, Word};
 use serde::Deserialize;
 
 /// The largest record that is read, in bytes.

@@ -7,8 +7,8 @@ use std::{fs, io};
 
 use futures::future::join_all;
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::{message, runner};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, message, runner};
 use runner_etcd::EtcdCluster;
 use runner_launch::{MemberConfig, ProcessConfig};
 use runner_node::member::process::end_demo_member;

@@ -1,10 +1,9 @@
 //! `runner explain`
 
 use runner_core::message::Renderer as _;
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::terms::Word;
+use runner_core::terms::{Outcome, Word};
 use runner_core::text::one_line;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 use runner_node::member::installer::Installer;
 use runner_report::text::wrap;
 

@@ -37,7 +37,7 @@ pub(super) async fn run(args: Args, context: &Context) -> CommandResult {
     let store = args.store.create(&context.defaults)?;
     let mut change = store.change()?;
     let candidate = Candidate::fetch(&args.source, &spec, &progress(context)).await.map_err(|error| {
-        let failure = runner_core::pipeline::Failure::from(error);
+        let failure = runner_core::Failure::from(error);
         runner_policy::builtins::suggest(failure.problem, &args.source.to_string()).into_failure(failure.outcome)
     })?;
     let entry = &candidate.entry;

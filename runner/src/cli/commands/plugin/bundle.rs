@@ -6,8 +6,7 @@ use runner_policy::signed::PolicySupply;
 use serde_json::json;
 
 use runner_config::policy::PolicyFile;
-use runner_core::pipeline::Failure;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 use runner_policy::bundled::list_needs;
 use runner_policy::paths::absolute;
 use runner_report::human::bytes;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_host as plugins;
 use runner_host::{About, Builtin};
 use runner_policy::{plugin_entries, resolver};

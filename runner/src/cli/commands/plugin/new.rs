@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::ValueEnum;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use runner_config::grants::Capability;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_devkit::authoring;
 use runner_devkit::authoring::{Language, Project};
 use runner_host::Role;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_supply as supply;
 use runner_supply::{Candidate, Digest, FetchSpec, Source};
 use serde_json::json;

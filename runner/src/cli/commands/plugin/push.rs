@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_host as plugins;
 use runner_host::ComponentNames;
 use runner_supply as supply;

@@ -5,8 +5,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use runner_core::pipeline::Failure;
-use runner_core::{message, runner, user_file};
+use runner_core::{Failure, message, runner, user_file};
 use runner_devkit::recording;
 use runner_devkit::recording::{Recorded, RecordedPlugin, Recording, read, replay, scenarios};
 use runner_host::{Builtin, StandalonePlugin, digest_of};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use notify::{RecommendedWatcher, RecursiveMode, Watcher};
 use runner_config::policy;
 use runner_config::policy::PolicyFile;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_devkit::authoring::Project;
 use runner_devkit::scenario::{Difference, Report, Scenario, Subject};
 use runner_devkit::{authoring, scenario};

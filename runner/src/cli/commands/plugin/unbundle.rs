@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_policy::bundled::{self, PendingFile};
 use runner_policy::signed::PolicySupply;
 use runner_supply::{Candidate, Difference, Digest, Loaded, Lock, PolicyBundle, SupplyError};

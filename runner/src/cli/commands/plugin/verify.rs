@@ -1,6 +1,6 @@
 //! `runner plugin verify`: everything in the lock again, without a network.
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_supply::{Entry, SupplyError};
 use serde::Serialize;
 

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use jiff::Timestamp;
-use runner_core::change::ChangeKind;
-use runner_core::pipeline::Failure;
-use runner_core::policy_keys::StoredPolicy;
+use runner_core::Failure;
+use runner_core::cluster::policy_keys::StoredPolicy;
+use runner_core::policy::change::ChangeKind;
 use runner_core::terms::Word as _;
 use runner_policy::cluster_policies::{advise_signing_for_grants, pack};
 use runner_policy::paths::absolute;

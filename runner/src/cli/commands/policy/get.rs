@@ -1,7 +1,7 @@
 //! `runner policy get`
 
+use runner_core::Failure;
 use runner_core::message::Renderer;
-use runner_core::pipeline::Failure;
 use runner_policy::store::StoreFolder;
 use serde_json::json;
 

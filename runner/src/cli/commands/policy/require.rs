@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use runner_core::policy_keys::PolicyKeys;
-use runner_core::requirement::{PolicyId, Requirement};
+use runner_core::cluster::policy_keys::PolicyKeys;
+use runner_core::cluster::requirement::{PolicyId, Requirement};
 use runner_core::{message, runner};
 use serde_json::json;
 

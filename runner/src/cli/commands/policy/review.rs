@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use runner_core::cluster::policy_keys::{PolicyKeys, StoredPolicy};
 use runner_core::message::Message;
-use runner_core::policy_keys::{PolicyKeys, StoredPolicy};
 use runner_core::text::{one_line, quote_for_shell};
 use runner_core::{message, runner};
 use runner_policy::defaults::Defaults;

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use runner_config::capabilities::NoCapabilities;
+use runner_core::Failure;
 use runner_core::event::NullSink;
-use runner_core::pipeline::Failure;
 use runner_devkit::scenario;
 use runner_devkit::scenario::{PolicyPlugin, Report, Scenario, Subject};
 use runner_host::{Loading, PluginConfig, Plugins, StandalonePlugin};

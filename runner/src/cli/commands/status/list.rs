@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use runner_core::pipeline::Outcome;
+use runner_core::terms::Outcome;
 use runner_node::workflows::overview::{ClusterLine, ClusterState, MAX_OPEN_CLUSTERS, read_all};
 use serde_json::json;
 

@@ -3,12 +3,12 @@
 use std::cmp::Reverse;
 
 use runner_core::cluster::ClusterError;
+use runner_core::cluster::history::HistoryReport;
 use runner_core::code::Code;
 use runner_core::diagnosis::{Cause, Diagnosis, diagnose};
-use runner_core::history::HistoryReport;
 use runner_core::message::{Message, Renderer as _};
-use runner_core::pipeline::{Failure, Finding, Outcome, Severity};
-use runner_core::{clock, message};
+use runner_core::terms::{Outcome, Severity};
+use runner_core::{Failure, Finding, clock, message};
 use runner_kubernetes as kubernetes;
 use runner_kubernetes::{Api, Joins};
 use runner_node::state::unfinished::Run;

@@ -4,8 +4,8 @@ use std::io::{self, Write as _};
 use std::os::fd::AsFd as _;
 use std::time::Duration;
 
-use runner_core::clock;
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, clock};
 use runner_node::state::unfinished::find_unfinished;
 use runner_report::{Printer, Stream};
 use tokio::io::Interest;

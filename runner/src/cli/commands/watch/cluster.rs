@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use runner_core::pipeline::{Failure, Interrupt};
+use runner_core::Failure;
+use runner_core::pipeline::Interrupt;
 use runner_node::workflows::managed_cluster::ManagedCluster;
 use runner_node::workflows::watch::{WatchReport, WatchedCluster};
 use runner_telemetry::WatchMetrics;

@@ -12,7 +12,7 @@ use hyper::service::service_fn;
 use hyper::{Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_telemetry::WatchMetrics;
 use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep, timeout};

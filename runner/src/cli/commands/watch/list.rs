@@ -4,8 +4,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures::future::join_all;
-use runner_core::pipeline::{Failure, Interrupt, Outcome};
-use runner_core::{Problem, message};
+use runner_core::pipeline::Interrupt;
+use runner_core::terms::Outcome;
+use runner_core::{Failure, Problem, message};
 use runner_node::request::change::ChangeRequest;
 use runner_report::Printer;
 use tokio::time::sleep;

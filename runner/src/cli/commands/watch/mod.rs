@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use runner_config::policy::{HumanDuration, Watch};
-use runner_core::pipeline::{Failure, Selector};
+use runner_core::Failure;
+use runner_core::cluster::Selector;
 use runner_policy::effective::WatchFlags;
 use runner_telemetry::WatchMetrics;
 

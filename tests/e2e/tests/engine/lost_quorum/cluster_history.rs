@@ -3,9 +3,9 @@
 use std::fs;
 
 use etcd_client::{GetOptions, MemberAddOptions};
+use runner_core::cluster::history::ClusterHistory;
 use runner_core::diagnosis::Origin;
-use runner_core::history::ClusterHistory;
-use runner_core::summary::Author;
+use runner_core::policy::summary::Author;
 use runner_harness::running::end;
 use runner_harness::{MockServer, Node, Reply, SOON, Scratch, Tls, eventually, free_port, newest};
 use rustix::process::Signal;

@@ -9,7 +9,7 @@ use etcd_client::GetOptions;
 use flate2::read::GzDecoder;
 use runner_core::code::Code;
 use runner_core::diagnosis::RecoveryClient;
-use runner_core::pipeline::JoinLock;
+use runner_core::ports::JoinLock;
 use runner_etcd::{EtcdCluster, EtcdLock};
 use runner_harness::released::{copy_into, list, list_releases_with};
 use runner_harness::{SOON, Scratch, Spawned, Stage, Tls, newest, repository};

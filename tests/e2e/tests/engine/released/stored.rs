@@ -5,9 +5,9 @@ use std::path::Path;
 
 use etcd_client::GetOptions;
 use runner_core::cluster::Cluster as _;
+use runner_core::cluster::policy_keys::PolicyKeys;
 use runner_core::code::Code;
 use runner_core::diagnosis::OldMembers;
-use runner_core::policy_keys::PolicyKeys;
 use runner_etcd::EtcdCluster;
 use runner_harness::released::{list_releases_with, read};
 use runner_harness::{Finished, Node, SOON, Spawned, Stage, Tls, newest, running};
@@ -124,7 +124,7 @@ async fn todays_policies_and_history_have_every_field_that_a_release_reads() {
     for release in list_releases_with("cluster") {
         let mut released = read_keys(&read(&release.join("cluster/keys.json")));
         // In these clusters the key has only the marker for runner 0.1.0, which no other release needs.
-        released.remove(runner_core::requirement::Requirement::KEY);
+        released.remove(runner_core::cluster::requirement::Requirement::KEY);
         let today = read_keys(&fill_cluster(&release).await["keys.json"]);
         assert_eq!(today.len(), released.len(), "{today:#?}");
         for ((key, released), today) in released.iter().zip(today.values()) {

@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use etcd_client::AlarmType;
 use runner_core::cluster::Cluster as _;
-use runner_core::history::{ClusterHistory, EntryKind, HistoryEntry, MAX_ENTRIES};
+use runner_core::cluster::history::{ClusterHistory, EntryKind, HistoryEntry, MAX_ENTRIES};
 use runner_etcd::EtcdCluster;
 use runner_harness::{MockServer, Reply, SOON, Spawned, Stage, Tls, free_port, http_get, minors_of_tier, newest};
 use serde_json::{Value, json};

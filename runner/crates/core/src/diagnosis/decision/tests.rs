@@ -1,10 +1,10 @@
 //! One row for each kind of evidence. In `describe`, the last digit of a member's id is its node.
 
 use super::*;
-use crate::cluster::{ClusterError, MemberId, MemberList, Reason};
+use crate::cluster::stored_key::KeyError;
+use crate::cluster::{ClusterError, MemberId, MemberList, Reason, stored_key};
 use crate::diagnosis::lineage::tests::{describe, record};
 use crate::diagnosis::{LeftBehind, Lineage, Origin, Separation};
-use crate::stored_key::{self, KeyError};
 use Strength::{Majority, Minority, Quorum, Stopped};
 use Verdict::{Own, Refuse, Second, Unconfirmed, Unknown, Unrelated};
 

@@ -6,8 +6,8 @@ use crate::message::Message;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::plan::workflow::Workflow;
 use crate::pipeline::run::Run;
-use crate::pipeline::{DEFAULT_MAX_LEARNERS, Finding};
-use crate::{Problem, message, runner};
+use crate::ports::DEFAULT_MAX_LEARNERS;
+use crate::{Finding, Problem, message, runner};
 
 /// Returns the refusal, if the old member is gone already, the new one is a voter already, or etcd
 /// has no room for the new one.

@@ -4,9 +4,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::cluster::Member;
-use crate::pipeline::RunLimits;
 use crate::pipeline::plan::workflow::{Join, Replaced, Role};
-use crate::pipeline::{Gate, RunPlan, Timeouts};
+use crate::pipeline::{RunLimits, RunPlan, Timeouts};
+use crate::policy::Gate;
 use crate::terms::{OnApprovalTimeout, SilentLearner, StaleLearner};
 
 /// A join as it was requested, so that `resume` and `rollback` need no arguments.

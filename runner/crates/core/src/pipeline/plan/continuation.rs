@@ -2,8 +2,8 @@
 
 use super::workflow::{Replaced, Role};
 use crate::cluster::{Member, View};
-use crate::pipeline::{Failure, JournalState};
-use crate::{message, runner};
+use crate::pipeline::JournalState;
+use crate::{Failure, message, runner};
 
 /// How a join that is to replace a member goes on after an earlier run.
 #[derive(Clone, Debug, PartialEq, Eq)]

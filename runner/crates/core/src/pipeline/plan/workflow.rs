@@ -1,7 +1,7 @@
 //! The operations on a cluster's members.
 
-use crate::change::{ChangeKind, InitiatorKind};
 use crate::cluster::{Member, MemberView};
+use crate::policy::change::{ChangeKind, InitiatorKind};
 
 /// What a run does with the member in its plan.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,10 +1,8 @@
 //! The words with which a removal is refused.
 
-use crate::cluster::MemberId;
 use crate::code::Code;
 use crate::message::Message;
-use crate::pipeline::Failure;
-use crate::{etcdctl, message, runner};
+use crate::{Failure, message, runner};
 
 /// `unwell` has the name and the fault of each other voter that does not work.
 pub(super) fn refuse_stop(unwell: impl Iterator<Item = (String, String)>) -> Failure {
@@ -26,18 +24,6 @@ pub(super) fn refuse_corrupt_quorum(corrupt: &str) -> Failure {
         format!("the quorum would depend on {corrupt}, which has a CORRUPT alarm"),
     )
     .hint("remove that member first; if etcd blames the wrong one, disarm the alarm first")
-}
-
-pub(crate) fn refuse_out_of_reach(names: &str, leaving: MemberId) -> Failure {
-    let text = format!(
-        "runner cannot prove that the cluster works afterwards: {names} takes part in it, but does not answer this machine"
-    );
-    Failure::refusal(Code::VotersOutOfReach, text)
-        .hint(format!("add a URL that leads to {names} to --endpoints, for example through `ssh -L`"))
-        .hint(message!(
-            "only if you accept a removal without the proof and the policy: {}",
-            etcdctl!(MemberRemove, leaving).bare()
-        ))
 }
 
 pub(super) fn refuse_unproved(reason: &str) -> Failure {
@@ -83,6 +69,8 @@ fn suggest_new_choice() -> Message {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cluster::MemberId;
+    use crate::cluster::liveness::refuse_out_of_reach;
     use crate::message::testing::Plain as _;
 
     #[test]

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use super::Run;
+use crate::Failure;
 use crate::cluster::{Member, MemberList};
 use crate::pipeline::adoption::{self, Adoption};
 use crate::pipeline::plan::workflow::Workflow;
-use crate::pipeline::{DEFAULT_ELECTION_TIMEOUT, DataDir, Failure, Identity, Running};
+use crate::ports::{DEFAULT_ELECTION_TIMEOUT, DataDir, Identity, Running};
 
 impl Run {
     /// Returns the version of the member's etcd, or `None` if it is not known.

@@ -5,18 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::time::Instant;
 
-use crate::change::Labels;
+use crate::Failure;
 use crate::clock::Moment;
+use crate::cluster::history::{ClusterHistory, MemberRequest};
 use crate::cluster::oracle::Forecast;
+use crate::cluster::policy_keys::StoredEntry;
 use crate::cluster::{MemberId, MemberList};
 use crate::event::Event;
-use crate::history::{ClusterHistory, MemberRequest};
 use crate::message::Message;
+use crate::pipeline::Window;
 use crate::pipeline::monitor::Monitored;
 use crate::pipeline::notices::Notices;
 use crate::pipeline::own_status::OwnStatus;
-use crate::pipeline::{DataDir, Failure, Window};
-use crate::policy_keys::StoredEntry;
+use crate::policy::change::Labels;
+use crate::ports::DataDir;
 
 /// What the checks have found.
 #[derive(Default)]

@@ -19,9 +19,9 @@ use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::proof::{Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
-use crate::pipeline::{Failure, data_source, forecast};
+use crate::pipeline::{data_source, forecast};
 use crate::terms::{Outcome, StaleLearner, Step};
-use crate::{message, runner};
+use crate::{Failure, message, runner};
 
 /// Adds the learner; the undo removes it by its id.
 pub(in crate::pipeline) struct AddLearner;

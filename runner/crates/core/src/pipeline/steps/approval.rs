@@ -8,15 +8,16 @@ use tokio::time::Instant;
 
 use super::add_learner::removed_by_other;
 use super::policy;
-use crate::change::{InitiatorKind, Notice};
 use crate::cluster::{MemberId, View};
-use crate::decision::{Round, Ruling, conclude_round};
 use crate::pipeline::describe::describe_change;
 use crate::pipeline::run::Run;
 use crate::pipeline::run::state::Due;
-use crate::pipeline::{Failure, Sample, Timeouts, findings, notices};
+use crate::pipeline::{Timeouts, findings, notices};
+use crate::policy::Sample;
+use crate::policy::change::{InitiatorKind, Notice};
+use crate::policy::decision::{Round, Ruling, conclude_round};
 use crate::terms::{Mode, OnApprovalTimeout, Outcome};
-use crate::{message, runner};
+use crate::{Failure, message, runner};
 
 /// The longest time for which a watcher does not ask plugins that name no time themselves.
 const MAX_WATCHER_PAUSE: Duration = Duration::from_secs(1);

@@ -8,9 +8,10 @@ use tokio::time::Instant;
 
 use super::check;
 use super::promote::approved_again;
+use crate::Failure;
+use crate::pipeline::backup;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, backup};
 use crate::terms::Step;
 
 /// If a backup took longer than this, the cluster may have changed, and everything is checked again.

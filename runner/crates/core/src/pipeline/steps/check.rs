@@ -7,21 +7,21 @@ use std::sync::atomic::Ordering;
 use async_trait::async_trait;
 
 use super::{plugin_checks, policy};
-use crate::change::Notice;
 use crate::cluster::{Member, View};
-use crate::decision::find_refusal;
+use crate::diagnosis::forced::find_forced;
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::checks::replacement;
 use crate::pipeline::describe::describe_change;
 use crate::pipeline::findings::Counts;
-use crate::pipeline::forced::find_forced;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::pipeline::{
-    Failure, Finding, Launcher, backup, checks, data_source, departure, findings, notices, peer_ports, redundant, versions,
-};
+use crate::pipeline::{backup, checks, data_source, departure, findings, notices, peer_ports, redundant, versions};
+use crate::policy::change::Notice;
+use crate::policy::decision::find_refusal;
+use crate::ports::Launcher;
 use crate::terms::{Outcome, Severity, Step};
+use crate::{Failure, Finding};
 
 /// Runs all checks. There is nothing to undo.
 pub(in crate::pipeline) struct Check(pub(in crate::pipeline) CheckFor);

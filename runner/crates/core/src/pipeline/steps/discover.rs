@@ -9,8 +9,8 @@ use crate::pipeline::backoff::Backoff;
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, Finding};
 use crate::terms::{Outcome, Step};
+use crate::{Failure, Finding};
 
 /// Finds the cluster. Changes nothing, so there is nothing to undo.
 pub(in crate::pipeline) struct Discover;

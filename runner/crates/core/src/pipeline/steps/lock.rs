@@ -5,14 +5,13 @@ use async_trait::async_trait;
 
 use super::check;
 use crate::cluster::Class;
-use crate::message;
 use crate::message::Message;
-use crate::pipeline::Failure;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
 use crate::terms::{Outcome, Step};
+use crate::{Failure, message};
 
 /// Takes the join lock, after a wait in its queue if necessary. The undo releases it.
 pub(in crate::pipeline) struct Lock;

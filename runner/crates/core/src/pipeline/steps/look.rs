@@ -5,7 +5,8 @@ use std::sync::Arc;
 use crate::clock;
 use crate::cluster::{Class, ClusterError, MemberId, MemberMetrics, MemberStatus, Reason, Result as ClusterResult};
 use crate::pipeline::run::Run;
-use crate::pipeline::{Launcher, Sample};
+use crate::policy::Sample;
+use crate::ports::Launcher;
 
 /// The size of the database that etcd creates at its first start: bbolt's `AllocSize`, and a few pages.
 const EMPTY_DATABASE_BYTES: u64 = (16 << 20) + (64 << 10);

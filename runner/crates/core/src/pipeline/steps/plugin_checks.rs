@@ -3,17 +3,19 @@
 use std::sync::Arc;
 
 use super::policy;
-use crate::change::ChangeKind;
 use crate::clock::{self, Moment};
 use crate::cluster::View;
 use crate::code::Code;
-use crate::decision::{Ruling, conclude_checks};
 use crate::pipeline::findings::{self, Counts};
 use crate::pipeline::run::Run;
-use crate::pipeline::{Answer, Failure, Finding, Newcomer, PluginFinding, Readiness, monitor, repair};
-use crate::summary::UnusablePlugin;
+use crate::pipeline::{monitor, repair};
+use crate::policy::change::ChangeKind;
+use crate::policy::decision::{Ruling, conclude_checks};
+use crate::policy::summary::UnusablePlugin;
+use crate::policy::{Answer, Newcomer};
+use crate::ports::Readiness;
 use crate::terms::{Mode, Outcome, VerdictKind};
-use crate::{Problem, message, runner};
+use crate::{Failure, Finding, PluginFinding, Problem, message, runner};
 
 /// The fewest voters that survive the loss of one.
 const MIN_TOLERANT_VOTERS: usize = 3;

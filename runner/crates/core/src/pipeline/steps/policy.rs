@@ -8,11 +8,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use super::{Sync, check, plugin_checks, standing_policy, stored_policies};
-use crate::change::InitiatorKind;
+use crate::cluster::history::{MemberRequest, MemberRole};
 use crate::cluster::{MemberId, View};
 use crate::code::Code;
-use crate::finding::describe_warning;
-use crate::history::{MemberRequest, MemberRole};
+use crate::event::describe_warning;
 use crate::message::Message;
 use crate::pipeline::describe::{describe_change, update_facts};
 use crate::pipeline::findings::{self, Counts};
@@ -21,9 +20,11 @@ use crate::pipeline::removal::Decision;
 use crate::pipeline::run::Run;
 use crate::pipeline::run::state::Due;
 use crate::pipeline::step::Action as _;
-use crate::pipeline::{Failure, Refreshed, backup, history, recent_history, repair};
+use crate::pipeline::{backup, history, recent_history, repair};
+use crate::policy::change::InitiatorKind;
+use crate::ports::Refreshed;
 use crate::terms::Mode;
-use crate::{Problem, message};
+use crate::{Failure, Problem, message};
 
 /// How long the health checks' answers count as fresh.
 pub(super) const MAX_ANSWER_AGE: Duration = Duration::from_secs(1);

@@ -7,9 +7,10 @@ use tokio::time::Instant;
 use super::add_learner::removed_by_other;
 use super::look::look_again;
 use super::{Sync, check, lock, policy};
+use crate::Failure;
+use crate::cluster::history::{MemberRequest, MemberRole};
 use crate::cluster::{Member, MemberId, MemberList, Reason};
 use crate::code::Code;
-use crate::history::{MemberRequest, MemberRole};
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::gate::{GateDecision, Window};
 use crate::pipeline::journal::Record;
@@ -18,7 +19,7 @@ use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::proof::{Gaps, Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, findings, forecast, history};
+use crate::pipeline::{findings, forecast, history};
 use crate::terms::{Outcome, Step};
 
 /// Gives the learner its vote. There is no undo.

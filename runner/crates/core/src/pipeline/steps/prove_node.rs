@@ -5,12 +5,11 @@ use async_trait::async_trait;
 use super::verify::Verify;
 use super::{lock, policy};
 use crate::cluster::Member;
-use crate::pipeline::Failure;
 use crate::pipeline::backoff::{Backoff, observed};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::terms::{Outcome, Step};
-use crate::{Problem, message, runner};
+use crate::{Failure, Problem, message, runner};
 
 /// Waits until the node works that takes the place of this member's node. There is nothing to undo.
 pub(in crate::pipeline) struct ProveNode<'a>(pub(in crate::pipeline) &'a Member);

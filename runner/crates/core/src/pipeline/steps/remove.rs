@@ -3,7 +3,6 @@
 use async_trait::async_trait;
 
 use super::{plugin_checks, policy};
-use crate::change::Notice;
 use crate::cluster::Member;
 use crate::pipeline::backoff::observed;
 use crate::pipeline::describe::{describe_change, update_facts};
@@ -13,9 +12,10 @@ use crate::pipeline::removal::{Removal, While, check_removal, locked};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::pipeline::versions::find_untested;
-use crate::pipeline::{Failure, Interrupt, Services, backup, departure, notices, repair};
+use crate::pipeline::{Interrupt, Services, backup, departure, notices, repair};
+use crate::policy::change::Notice;
 use crate::terms::{Outcome, Step};
-use crate::{message, runner};
+use crate::{Failure, message, runner};
 
 /// Checks that this member can leave, and asks the health checks that judge its removal.
 pub(in crate::pipeline) struct CheckRemoval<'a>(pub(in crate::pipeline) &'a Member);

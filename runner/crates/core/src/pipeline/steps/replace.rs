@@ -15,17 +15,18 @@ use super::promote::approved_again;
 use super::prove_node::{keep_open, wait_for_node};
 use super::verify::Verify;
 use super::{check, lock, policy};
+use crate::Failure;
+use crate::cluster::liveness::{surely_takes_part, takes_part};
 use crate::cluster::{Member, View};
 use crate::pipeline::absent::{Returns, listens};
 use crate::pipeline::backoff::observed;
 use crate::pipeline::checks::replacement::{describe_missing_member, describe_promoted_learner, find_taken_slot};
 use crate::pipeline::journal::Record;
-use crate::pipeline::liveness::{surely_takes_part, takes_part};
 use crate::pipeline::plan::workflow::Initiator;
 use crate::pipeline::removal::{Removal, While, makes_way, under_lock};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, Services, departure};
+use crate::pipeline::{Services, departure};
 use crate::terms::{Outcome, Step};
 
 /// Removes a member that is down, right before the new one is added. There is no undo: a removed

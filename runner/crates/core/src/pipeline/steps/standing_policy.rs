@@ -1,14 +1,13 @@
 //! Finds out whether a node lacks the standing policy that the cluster's other nodes have.
 
+use crate::cluster::history::ClusterHistory;
 use crate::cluster::{Class, View};
 use crate::code::Code;
-use crate::history::ClusterHistory;
-use crate::pipeline::Failure;
 use crate::pipeline::backoff::{Backoff, observed};
 use crate::pipeline::run::Run;
 use crate::terms::Step;
 use crate::text::one_line;
-use crate::{message, runner};
+use crate::{Failure, message, runner};
 
 /// Anybody who can write to etcd chooses the path and the author of an entry.
 const MAX_TEXT_CHARS: usize = 200;

@@ -14,11 +14,11 @@ use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::journal::Record;
 use crate::pipeline::run::Run;
+use crate::pipeline::serving::choose_retry_delay;
 use crate::pipeline::step::{Action, Reversible, UndoError};
-use crate::pipeline::{DataDir, Discard, Failure, Guarded, Launcher, MemberSpec, Running};
-use crate::serving::choose_retry_delay;
+use crate::ports::{DataDir, Discard, Guarded, Launcher, MemberSpec, Running};
 use crate::terms::{Outcome, Step};
-use crate::{Problem, message, runner};
+use crate::{Failure, Problem, message, runner};
 
 /// Starts the member; the undo stops it and removes what it wrote.
 pub(in crate::pipeline) struct StartMember<'a>(pub(in crate::pipeline) &'a dyn Launcher);

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout};
 
+use crate::Failure;
+use crate::cluster::policy_keys::{PolicyKeys, StoredEntry};
 use crate::cluster::{Reason, View};
 use crate::code::Code;
 use crate::pipeline::backoff::{Backoff, observed};
+use crate::pipeline::findings;
 use crate::pipeline::run::Run;
-use crate::pipeline::{Failure, findings};
-use crate::policy_keys::{PolicyKeys, StoredEntry};
 use crate::terms::Step;
 
 /// How often the keys are read while the run waits for their gate, or for an approval.

@@ -15,7 +15,6 @@ use crate::cluster::remedy::Remedy;
 use crate::cluster::{Member, MemberId, MemberMetrics};
 use crate::code::Code;
 use crate::event::{EventKind, Progress};
-use crate::message;
 use crate::message::{Message, Only};
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::describe::read_metrics;
@@ -26,8 +25,9 @@ use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::quiet::{Quiet, Waits};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, Launcher, Running};
+use crate::ports::{Launcher, Running};
 use crate::terms::{Outcome, SilentLearner, Step};
+use crate::{Failure, message};
 
 /// Waits until the learner is ready for this role. There is nothing to undo.
 pub(in crate::pipeline) struct Sync(pub(in crate::pipeline) Role);

@@ -7,13 +7,14 @@ use tokio::time::Instant;
 
 use super::approval::ask_round;
 use super::look::look_again;
+use crate::Failure;
 use crate::code::Code;
-use crate::decision::Round;
 use crate::pipeline::backoff::observed;
+use crate::pipeline::findings;
 use crate::pipeline::gate::GateDecision;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
-use crate::pipeline::{Failure, findings};
+use crate::policy::decision::Round;
 use crate::terms::{Outcome, Step};
 
 /// How long the gate may stay closed beyond its own window.

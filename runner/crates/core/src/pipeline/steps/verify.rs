@@ -7,12 +7,11 @@ use futures::future::join_all;
 
 use crate::cluster::{MemberId, MemberView, View};
 use crate::message::Message;
-use crate::pipeline::Failure;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
 use crate::terms::{Outcome, Step};
-use crate::{message, runner};
+use crate::{Failure, message, runner};
 
 /// Verifies the new voter. There is no undo: for a voter, the step can only be repeated.
 pub(in crate::pipeline) struct Verify;

@@ -3,11 +3,11 @@
 use crate::cluster::Member;
 use crate::event::{EndDetails, EventKind};
 use crate::message::Message;
+use crate::pipeline::Conclusion;
 use crate::pipeline::run::Run;
-use crate::pipeline::{Conclusion, Failure};
 use crate::terms::Outcome;
 use crate::text::is_plain_name;
-use crate::{Problem, message, runner};
+use crate::{Failure, Problem, message, runner};
 
 /// The end of a workflow.
 pub(in crate::pipeline) struct Ending {

@@ -6,13 +6,13 @@
 
 use super::ending::{Ending, describe_loss, name_in_command};
 use super::voter;
+use crate::pipeline::Interrupt;
 use crate::pipeline::plan::workflow::{Initiator, Promotion, Role};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, run_steps, undo_step};
 use crate::pipeline::steps::{self, CheckFor, ReplaceBeforePromotion};
-use crate::pipeline::{Failure, Interrupt};
 use crate::terms::Outcome;
-use crate::{message, runner};
+use crate::{Failure, message, runner};
 
 /// The steps before any member changes.
 const PREPARATION: [&dyn Action; 6] = [

@@ -2,10 +2,11 @@
 //! change is a single request.
 
 use super::ending::Ending;
+use crate::Failure;
 use crate::pipeline::plan::workflow::Removal;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, run_steps};
-use crate::pipeline::{Failure, Interrupt, steps};
+use crate::pipeline::{Interrupt, steps};
 use crate::terms::Outcome;
 
 /// Removes the member if the condition still holds.

@@ -1,9 +1,10 @@
 //! What follows the promotion, in a join and in a promotion alike. Nothing here can be undone.
 
 use super::ending::Ending;
+use crate::Failure;
 use crate::pipeline::run::{Run, journal_failure};
 use crate::pipeline::step::{run_steps, undo_step};
-use crate::pipeline::{Failure, steps};
+use crate::pipeline::steps;
 use crate::terms::Outcome;
 
 /// How far a run has come after its promotion.

@@ -8,7 +8,7 @@ use runner_core::message::testing::Plain as _;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use runner_core::pipeline::Outcome;
+use runner_core::terms::Outcome;
 
 /// Writes the stand-in into this folder and returns its path.
 fn script(folder: &Path, text: &str) -> String {

@@ -13,7 +13,7 @@ use crate::static_pod::folder::Found;
 use crate::static_pod::manifest::{FILE, same_but_for_others};
 use crate::static_pod::pod_log::Starts;
 use runner_core::Problem;
-use runner_core::pipeline::{Identity, MemberSpec};
+use runner_core::ports::{Identity, MemberSpec};
 
 impl StaticPodLauncher {
     /// Returns the last lines and the path of the newest container's log. A log from before the kubelet's start does not count,

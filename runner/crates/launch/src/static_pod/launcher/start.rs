@@ -9,7 +9,7 @@ use crate::static_pod::folder::Found;
 use crate::static_pod::manifest::manifest;
 use crate::static_pod::pod_log::Starts;
 use crate::{blocking, data_dir, preflight, process_table};
-use runner_core::pipeline::{Launcher as _, MemberSpec, Started};
+use runner_core::ports::{Launcher as _, MemberSpec, Started};
 use runner_core::{Problem, message, runner};
 
 impl StaticPodLauncher {

@@ -13,9 +13,8 @@ use crate::static_pod::image;
 use crate::static_pod::manifest::FILE;
 use crate::{EtcdVersion, mark};
 use runner_core::cluster::MemberId;
-use runner_core::pipeline::{Identity, Launcher};
-use runner_core::whole_file;
-use runner_core::{Problem, user_file};
+use runner_core::ports::{Identity, Launcher};
+use runner_core::{Problem, user_file, whole_file};
 
 const MAX_MANIFEST_BYTES: u64 = 1 << 20;
 

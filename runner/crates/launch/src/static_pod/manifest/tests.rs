@@ -340,7 +340,7 @@ fn the_version_is_that_of_the_patched_image() {
         let config = StaticPodConfig { patches: PodPatch::read_all(folder.path()).unwrap(), ..config("3.6.5") };
         assert!(written(&config, "3.5.21", true).unwrap().contains(image));
         let launcher = crate::StaticPodLauncher::new(config);
-        assert_eq!(runner_core::pipeline::Launcher::version(&launcher).as_deref(), version);
+        assert_eq!(runner_core::ports::Launcher::version(&launcher).as_deref(), version);
     }
 }
 
@@ -452,7 +452,7 @@ fn it_is_what_real_kubeadm_writes_but_for_the_comment_and_the_startup_probe() {
 #[test]
 fn a_manifest_says_whose_it_is() {
     use runner_core::cluster::MemberId;
-    let whose = runner_core::pipeline::Identity { cluster_id: 7, member_id: MemberId(0xbeef) };
+    let whose = runner_core::ports::Identity { cluster_id: 7, member_id: MemberId(0xbeef) };
     let spec = MemberSpec { identity: Some(whose), ..spec(true) };
     let text = manifest(&spec, &config("3.6.5"), &"3.6.5".parse().unwrap()).unwrap();
     assert_eq!(mark::identity(&text), Some(whose));

@@ -14,7 +14,7 @@ use crate::systemd::systemctl;
 use crate::systemd::unit::{self, Files};
 use crate::{MemberConfig, mark};
 use runner_core::Problem;
-use runner_core::pipeline::{Identity, MemberSpec};
+use runner_core::ports::{Identity, MemberSpec};
 
 impl SystemdLauncher {
     pub(crate) fn own_file(&self) -> Option<OwnFile> {

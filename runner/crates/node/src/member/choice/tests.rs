@@ -1,7 +1,8 @@
 //! One row for each kind of evidence. Members are written as `NAME NODE DATA`: a name, the last digit of its address, and its folder.
 
 use runner_core::cluster::{MemberId, MemberList};
-use runner_core::pipeline::{DataDir, Identity, JournalState};
+use runner_core::pipeline::JournalState;
+use runner_core::ports::{DataDir, Identity};
 use runner_launch::ProcessConfig;
 use runner_policy::defaults::Defaults;
 

@@ -1,8 +1,8 @@
 //! Notices if an untested kubeadm joins etcd in a hidden phase, which no question to it reveals.
 
 use runner_core::cluster::{MemberId, View};
-use runner_core::pipeline::{Failure, Outcome};
-use runner_core::{message, runner};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, message, runner};
 use runner_launch::kubeadm::CommandLine;
 
 use super::NodeJoin;

@@ -1,7 +1,7 @@
 //! Says before any change what this node lacks of a working control-plane node.
 
 use runner_core::code::Code;
-use runner_core::pipeline::{Failure, Finding};
+use runner_core::{Failure, Finding};
 use runner_kubernetes::explain_unready_node;
 use runner_kubernetes::static_pods::{Flags, parse_flags};
 use runner_launch::StaticPodLauncher;

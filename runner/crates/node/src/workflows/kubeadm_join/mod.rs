@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use runner_config::kubeadm::{ClusterDocument, Discovery, Documents, IMAGE_REPOSITORY};
-use runner_core::pipeline::{Failure, JournalState, Operation, Outcome, Replaced};
-use runner_core::{message, runner};
+use runner_core::pipeline::{JournalState, Operation, Replaced};
+use runner_core::terms::Outcome;
+use runner_core::{Failure, message, runner};
 use runner_launch::KUBELET_CONFIG;
 use runner_launch::kubeadm::{
     CommandLine, DO_NOT_RESET, DefaultAddress, Done, Folder, Part, Plan, PlanInput, Program, Secrets, shell,

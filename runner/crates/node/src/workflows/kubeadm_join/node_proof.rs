@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use runner_core::Failure;
 use runner_core::cluster::Member;
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::terms::Outcome;
 use runner_kubernetes::Api;
 use runner_launch::kubeadm::CommandLine;
 

@@ -3,8 +3,7 @@
 use std::path::Path;
 
 use runner_core::message::Message;
-use runner_core::pipeline::Failure;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 use runner_kubernetes::ClusterInfo;
 use runner_supply::Digest;
 use x509_parser::parse_x509_certificate;

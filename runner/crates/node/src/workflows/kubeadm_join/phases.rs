@@ -3,7 +3,7 @@
 use std::fmt;
 
 use async_trait::async_trait;
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_launch::kubeadm::{CommandLine, Driver, KubeadmError, Secrets};
 use tokio_util::sync::CancellationToken;
 

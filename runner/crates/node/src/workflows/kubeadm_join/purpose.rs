@@ -1,8 +1,8 @@
 //! What becomes of the node's etcd member.
 
-use runner_core::pipeline::{Failure, JournalState, Replaced, observe_led};
+use runner_core::pipeline::{JournalState, Replaced, observe_led};
 use runner_core::workflow::{RepeatedReplacement, Role, check_continuation, continue_replacement};
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 
 use crate::host::Host;
 use crate::successor::proof::ProofTerms;

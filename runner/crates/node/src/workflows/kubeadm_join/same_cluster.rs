@@ -5,7 +5,8 @@
 use std::path::Path;
 
 use runner_config::kubeadm::Discovery;
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::Failure;
+use runner_core::terms::Outcome;
 use runner_kubernetes::ClusterInfo;
 use runner_tls::pki::is_server_of_ca;
 

@@ -3,8 +3,9 @@
 //! A run takes its endpoints from its journal, whatever the command and the node's files name by then.
 
 use runner_core::cluster::{ClusterError, View};
-use runner_core::pipeline::{Failure, JournalState, Outcome};
-use runner_core::{message, runner};
+use runner_core::pipeline::JournalState;
+use runner_core::terms::Outcome;
+use runner_core::{Failure, message, runner};
 
 use crate::host::Host;
 use crate::workflows::join::Prepared;

@@ -5,8 +5,7 @@
 use std::path::Path;
 
 use runner_core::code::Code;
-use runner_core::pipeline::Failure;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 use runner_launch::kubeadm::DO_NOT_RESET;
 
 pub(super) const DOWNLOAD_PHASE: &str = "control-plane-prepare/download-certs";

@@ -1,6 +1,7 @@
 //! Keeps ordinary pods off a standby's node, which holds the cluster's keys long before kubeadm marks it.
 
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::Failure;
+use runner_core::terms::Outcome;
 use runner_kubernetes::{CONTROL_PLANE, taint_node};
 use runner_launch::kubeadm::register_with_taints;
 use runner_policy::defaults::documents::layered;

@@ -1,7 +1,8 @@
 //! The cluster that a member leaves, and the operator's consent.
 
+use runner_core::Failure;
 use runner_core::cluster::MemberId;
-use runner_core::pipeline::{Failure, Outcome};
+use runner_core::terms::Outcome;
 
 use crate::connection::client::Client;
 use crate::host::Host;

@@ -2,8 +2,7 @@
 
 use runner_core::cluster::Member;
 use runner_core::code::Code;
-use runner_core::pipeline::Failure;
-use runner_core::{Problem, message, runner};
+use runner_core::{Failure, Problem, message, runner};
 
 use crate::member::MANUAL_STEPS;
 use crate::state::StateDir;

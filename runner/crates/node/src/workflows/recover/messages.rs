@@ -1,12 +1,12 @@
 //! Reports a recovery's progress.
 
 use parking_lot::Mutex;
-use runner_core::Problem;
 use runner_core::cluster::MemberList;
+use runner_core::event::run_log::RunLog;
 use runner_core::message::Message;
-use runner_core::pipeline::{Failure, Identity};
-use runner_core::run_log::RunLog;
+use runner_core::ports::Identity;
 use runner_core::terms::{Outcome, RunKind, Step};
+use runner_core::{Failure, Problem};
 use runner_recovery::{Phase, Recovery};
 
 use crate::host::Host;

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use runner_core::diagnosis::USUAL_BUMP;
-use runner_core::pipeline::Failure;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 use runner_recovery::{GivenPrograms, Proposal, Recovery, RecoveryJournal, Request};
 
 use self::messages::Messages;

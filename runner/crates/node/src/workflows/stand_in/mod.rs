@@ -6,8 +6,7 @@ use std::path::Path;
 use std::process::{Output, Stdio};
 
 use runner_config::kubeadm::{NodeFile, NodeKind};
-use runner_core::pipeline::Failure;
-use runner_core::user_file;
+use runner_core::{Failure, user_file};
 use runner_launch::kubeadm::{Known, Program};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_policy::paths::absolute;
 
 /// Names the real kubeadm, if it is not found by its name.

@@ -1,8 +1,7 @@
 //! Makes a snapshot that the operator has restored the data of this node's member.
 
 use runner_core::code::Code;
-use runner_core::pipeline::Failure;
-use runner_core::{message, runner};
+use runner_core::{Failure, message, runner};
 use runner_launch::recovery::{Staging, assign_identity};
 use runner_recovery::{EarlierCluster, RestoredData, check_restored, describe_restored_policies};
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use runner_core::pipeline::Failure;
+use runner_core::Failure;
 use runner_launch::{ClusterQuota, resolved};
 
 use super::{StartOrder, refuse_named_folder};

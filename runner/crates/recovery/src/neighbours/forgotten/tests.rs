@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use runner_core::cluster::{MemberId, MemberStatus};
 use runner_core::message::testing::Plain as _;
-use runner_core::pipeline::Identity;
+use runner_core::ports::Identity;
 
 use super::*;
 use crate::simulation::{make_member, make_plan};

@@ -1,7 +1,7 @@
 //! Lost answers, late requests, dead runners, the lock.
 
 use super::*;
-use runner_core::pipeline::JoinLock;
+use runner_core::ports::JoinLock;
 
 fn world(op: Op, fault: Fault) -> (Simulation, Arc<SimulatedCluster>, String, [String; 1]) {
     let simulation = Simulation::builder().faults(Faults::none().at(op, 1, fault)).build();

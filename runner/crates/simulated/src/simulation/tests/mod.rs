@@ -8,7 +8,8 @@ use tokio::time::{sleep, timeout};
 use super::*;
 use crate::world::{World, virtually};
 use runner_core::cluster::{Class, Cluster, ClusterError, Member, Result, View};
-use runner_core::pipeline::{Discard, Identity, Launcher, MemberSpec, Operation};
+use runner_core::pipeline::Operation;
+use runner_core::ports::{Discard, Identity, Launcher, MemberSpec};
 use runner_core::terms::Outcome;
 
 mod faults;

@@ -183,12 +183,12 @@ async fn alarms_are_told_and_refuse_what_they_refuse() {
     cluster.propose(&at).await.unwrap();
     cluster.linearizable_read(&at).await.unwrap();
     let lock = simulation.lock("run", "node-4");
-    let error = runner_core::pipeline::JoinLock::try_acquire(&*lock, &at).await.unwrap_err();
+    let error = runner_core::ports::JoinLock::try_acquire(&*lock, &at).await.unwrap_err();
     assert_eq!(error.message, "etcdserver: mvcc: database space exceeded");
 
     simulation.incident(Incident::Disarm);
     simulation.incident(Incident::Alarm("node-2".to_owned(), runner_core::cluster::AlarmKind::Corrupt));
     cluster.linearizable_read(&at).await.unwrap();
-    let error = runner_core::pipeline::JoinLock::try_acquire(&*lock, &at).await.unwrap_err();
+    let error = runner_core::ports::JoinLock::try_acquire(&*lock, &at).await.unwrap_err();
     assert_eq!(error.message, "etcdserver: corrupt cluster");
 }

@@ -1,7 +1,7 @@
 //! How a newcomer starts, or fails to.
 
 use super::*;
-use runner_core::pipeline::Running;
+use runner_core::ports::Running;
 
 async fn log(launcher: &SimulatedLauncher) -> String {
     match launcher.running().await {

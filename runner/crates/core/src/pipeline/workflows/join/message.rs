@@ -2,14 +2,14 @@
 
 use crate::cluster::Member;
 use crate::message::Message;
+use crate::pipeline::Conclusion;
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
 use crate::pipeline::steps::is_refusal;
 use crate::pipeline::workflows::ending::{Ending, describe_loss, name_in_command};
 use crate::pipeline::workflows::voter;
-use crate::pipeline::{Conclusion, Failure};
 use crate::terms::Outcome;
-use crate::{Problem, message, runner};
+use crate::{Failure, Problem, message, runner};
 
 /// How far a join has come.
 pub(super) enum JoinEnd {

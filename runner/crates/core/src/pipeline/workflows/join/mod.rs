@@ -7,12 +7,14 @@
 use self::message::{JoinEnd, Process};
 use super::ending::Ending;
 use super::voter::{self, Settled};
-use crate::history::{MemberRequest, MemberRole};
+use crate::Failure;
+use crate::cluster::history::{MemberRequest, MemberRole};
 use crate::pipeline::plan::workflow::Role;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, run_steps, undo_step};
 use crate::pipeline::steps::{self, CheckFor};
-use crate::pipeline::{Failure, Interrupt, Launcher, Operation, history};
+use crate::pipeline::{Interrupt, Operation, history};
+use crate::ports::Launcher;
 use crate::terms::Outcome;
 
 mod message;

@@ -7,9 +7,10 @@ use super::{JoinEnd, Unpromoted};
 use crate::cluster::MemberId;
 use crate::pipeline::claim::{Claim, claim, overtaken};
 use crate::pipeline::step::{begin, finish, run_steps};
-use crate::pipeline::{Failure, FromData, Guarded, Record, start_from_data, steps};
+use crate::pipeline::{FromData, Record, start_from_data, steps};
+use crate::ports::Guarded;
 use crate::terms::{Outcome, Step};
-use crate::{Problem, message};
+use crate::{Failure, Problem, message};
 
 impl Unpromoted<'_> {
     /// Continues what an earlier process left: its undo if that had begun, otherwise the join. A member that has become

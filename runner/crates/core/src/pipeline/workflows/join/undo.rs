@@ -9,9 +9,9 @@ use crate::pipeline::claim::{Claim, claim, overtaken, shared};
 use crate::pipeline::removal::check_removal;
 use crate::pipeline::step::{Reversible, UndoError, undo_step};
 use crate::pipeline::steps::keep_open;
-use crate::pipeline::{Failure, Record, departure, findings, steps};
+use crate::pipeline::{Record, departure, findings, steps};
 use crate::terms::{Outcome, Step};
-use crate::{Problem, message, runner};
+use crate::{Failure, Problem, message, runner};
 
 impl Unpromoted<'_> {
     /// Undoes everything, unless the member turns out to be a voter or no longer to belong to this run.
