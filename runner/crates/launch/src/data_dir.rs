@@ -6,7 +6,6 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use super::{blocking, refuse};
-use crate::wal::{self, WalError};
 use runner_core::Problem;
 use runner_core::ports::{DataDir, Identity};
 
@@ -17,6 +16,7 @@ pub(super) use discard::discard_its;
 pub use path::resolved;
 pub(super) use path::{guard, normal, writable};
 pub use room::free_space;
+use wal::WalError;
 use wal_dir::Log;
 
 mod archive;
@@ -30,6 +30,7 @@ mod room;
 pub(super) mod seal;
 pub(super) mod tombstone;
 pub(crate) mod unfinished_copy;
+pub mod wal;
 pub(super) mod wal_dir;
 
 /// The directories in which a member keeps its data.

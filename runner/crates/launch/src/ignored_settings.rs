@@ -5,10 +5,11 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
-use super::kubeadm::shell;
-use super::{MemberConfig, flags};
 use runner_core::Finding;
 use runner_core::code::Code;
+use runner_core::text::join_for_shell;
+
+use super::{MemberConfig, flags};
 
 /// The hint for one of etcd's own configuration files.
 pub(super) const ETCD_FILE_HINT: &str = "runner does not read etcd's own files: give each setting that the members share as \
@@ -38,7 +39,7 @@ impl MemberConfig {
             None if flags::owned(&flag).is_some() || flag == flags::OUTPUTS => format!("runner sets --{flag} itself"),
             // The flags for discovery include a password, which must not be printed.
             None if flags::is_forbidden(&flag) || flag.starts_with("discovery") => format!("runner does not use --{flag}"),
-            None => format!("to use it, give {}", shell(&[format!("--etcd-arg=--{flag}={value}")])),
+            None => format!("to use it, give {}", join_for_shell(&[format!("--etcd-arg=--{flag}={value}")])),
         };
         Some(Finding::warning(Code::EtcdVariableIgnored, format!("the variable {name} is ignored; {advice}")))
     }

@@ -3,15 +3,16 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use runner_core::cluster::MemberId;
+use runner_core::ports::{DataDir, Guarded, Identity, Launcher, MemberSpec};
+use runner_core::text::join_for_shell;
+use runner_core::{Problem, message, runner};
+
 use crate::data_dir::Vacancy;
 use crate::foreign::{ForeignUnit, pods};
-use crate::kubeadm::shell;
 use crate::{
     MemberConfig, ProcessLauncher, StaticPodLauncher, SystemdLauncher, blocking, data_dir, mark, process_table, url,
 };
-use runner_core::cluster::MemberId;
-use runner_core::ports::{DataDir, Guarded, Identity, Launcher, MemberSpec};
-use runner_core::{Problem, message, runner};
 
 pub use bootstrap::PodRestart;
 pub use exit_log::ExitLog;
@@ -235,7 +236,7 @@ impl OwnFile {
 
 /// Quotes a path for a printed command.
 pub(crate) fn quote(path: &Path) -> String {
-    shell(&[path.display().to_string()])
+    join_for_shell(&[path.display().to_string()])
 }
 
 /// Says that an existing file takes precedence over the settings that runner was given.

@@ -16,7 +16,7 @@ pub use config::{
 };
 pub use data_dir::seal::{describe_seal, is_sealed, lift_seal};
 pub use data_dir::unfinished_copy::discard_copy;
-pub use data_dir::{MEMBER, UNFINISHED, ensure, free_space, resolved};
+pub use data_dir::{MEMBER, UNFINISHED, ensure, free_space, resolved, wal};
 pub use external::{Announce, ExternalLauncher};
 pub use flags::{has_flag, has_gate};
 pub use ignored_settings::etcd_file_hint;
@@ -26,16 +26,16 @@ pub use operator_args::ArgOrigin;
 pub use preflight::MEMBER_FILES_HINT;
 pub use process::ProcessLauncher;
 pub use quota::ClusterQuota;
+pub use static_pod::pod_log::read_logs as read_pod_logs;
 pub use static_pod::{PodPatch, StaticPodLauncher, listen_client_urls};
 pub use supervise::MemberExit;
+pub use systemd::systemctl::restart as restart_unit;
 pub use systemd::{SystemdLauncher, check_systemd_usable, read_drop_ins};
 pub use url::{listens_here, source_toward};
 pub use version::EtcdVersion;
 
 pub mod foreign;
-pub mod kubeadm;
 pub mod recovery;
-pub mod wal;
 
 mod config;
 mod data_dir;

@@ -3,11 +3,12 @@
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use runner_core::Problem;
+use runner_core::text::join_for_shell;
+
 use crate::data_dir::{Directories, wal_dir::is_mount_point};
 use crate::installation::quote;
-use crate::kubeadm::shell;
 use crate::systemd::systemctl;
-use runner_core::Problem;
 
 /// The longest name of a unit (systemd.unit(5)).
 const MAX_UNIT_NAME_LENGTH: usize = 255;
@@ -26,7 +27,11 @@ pub(super) async fn check_units(dirs: &Directories) -> Result<(), Problem> {
         }
         let unit = systemctl::show(&name).await?;
         if !unit.file.is_empty() && !unit.is_masked && unit.active != "active" {
-            return Err(refuse_unmounted(path, &name, &format!("systemctl start {}", shell(std::slice::from_ref(&name)))));
+            return Err(refuse_unmounted(
+                path,
+                &name,
+                &format!("systemctl start {}", join_for_shell(std::slice::from_ref(&name))),
+            ));
         }
     }
     Ok(())

@@ -8,13 +8,11 @@
 pub mod certificates;
 pub mod connection;
 pub mod host;
-pub mod kubeadm_config_map;
 pub mod member;
 pub mod own_policy;
 pub mod request;
 pub mod run;
 pub mod state;
-pub mod successor;
 pub mod workflows;
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use std::net::IpAddr;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use runner_config::kubeadm::Discovery;
 use runner_core::Failure;
-use runner_launch::kubeadm::Secrets;
+use runner_kubeadm::driver::Secrets;
 use runner_node::request::join::JoinRequest;
 
 const HELP_HEADING: &str = "Arguments of `kubeadm join`";

@@ -1,7 +1,7 @@
 //! What becomes of the etcd member of a node that `runner kubeadm-join` joins.
 
 use runner_config::policy::HumanDuration;
-use runner_node::successor::proof::ProofTerms;
+use runner_kubeadm::successor::proof::ProofTerms;
 use runner_node::workflows::kubeadm_join::purpose::NodePurpose;
 
 use super::departure::DepartureArgs;

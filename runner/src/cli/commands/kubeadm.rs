@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use runner_core::Failure;
-use runner_node::workflows::stand_in::{Route, choose_route, real};
+use runner_kubeadm::shim::{Route, choose_route, real};
 
 const NAME: &str = "kubeadm";
 

@@ -7,7 +7,7 @@ use runner_config::kubeadm::{Discovery, Documents, NodeFile, NodeKind};
 use runner_core::Failure;
 use runner_core::terms::{LauncherKind, Outcome};
 use runner_core::url::host;
-use runner_launch::kubeadm::{NEWEST, Plan, PlanInput, Program, Secrets};
+use runner_kubeadm::driver::{NEWEST, Plan, PlanInput, Program, Secrets};
 use runner_node::request::join::JoinRequest;
 use runner_node::request::kubeadm::no_documents;
 use runner_node::workflows::kubeadm_join;

@@ -68,6 +68,11 @@ pub fn get_authority(url: &str) -> &str {
     url.split_once("://").map_or(url, |(_, rest)| rest).trim_end_matches('/')
 }
 
+/// Returns the words as a command line, with quotes where a shell needs them.
+pub fn join_for_shell(words: &[String]) -> String {
+    words.iter().map(|word| quote_for_shell(word)).collect::<Vec<_>>().join(" ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -87,9 +87,8 @@ mod tests {
 
     use super::*;
     use crate::data_dir::tests::made;
-    use crate::data_dir::{Vacancy, archive, discard_its, ensure_all};
-    use crate::wal;
-    use crate::wal::messages::{ConfState, Metadata};
+    use crate::data_dir::wal::messages::{ConfState, Metadata};
+    use crate::data_dir::{Vacancy, archive, discard_its, ensure_all, wal};
 
     const REMOVED: Identity = Identity { cluster_id: 7, member_id: MemberId(0xa1) };
 

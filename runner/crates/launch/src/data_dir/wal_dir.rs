@@ -10,14 +10,15 @@ use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
+use runner_core::Problem;
+use runner_core::ports::Identity;
 use rustix::fs::{AtFlags, CWD, StatxAttributes, StatxFlags, statx};
 
 use super::discard::{beside, forget, put_aside_before};
 use super::{Directories, MEMBER, are_new, guard, look, names, some, writable};
+use crate::data_dir::wal;
+use crate::data_dir::wal::WalError;
 use crate::refuse;
-use crate::wal::{self, WalError};
-use runner_core::Problem;
-use runner_core::ports::Identity;
 
 /// The place of the log in a data directory.
 pub(crate) const USUAL: &str = "member/wal";
@@ -209,7 +210,7 @@ mod tests {
     use super::super::tests::made;
     use super::super::{Claim, claim::claim, discard_its, normal};
     use super::*;
-    use crate::wal::messages::{ConfState, Metadata};
+    use crate::data_dir::wal::messages::{ConfState, Metadata};
 
     const ITS: Identity = Identity { cluster_id: 0xcdf8, member_id: MemberId(0x8e9e) };
 

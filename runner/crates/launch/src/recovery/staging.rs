@@ -6,16 +6,16 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use tokio::process::Command;
-
-use super::{PrivateEtcd, Programs};
-use crate::data_dir::{self, DATABASE, Directories, MEMBER, UNFINISHED, locks, measure, wal_dir};
-use crate::process_table::{self, Process};
-use crate::program::EtcdProgram;
-use crate::{Installation, blocking, flags, log, wal};
 use runner_core::diagnosis::Fence;
 use runner_core::ports::{DataDir, MemberSpec};
 use runner_core::{Problem, human};
+use tokio::process::Command;
+
+use super::{PrivateEtcd, Programs};
+use crate::data_dir::{self, DATABASE, Directories, MEMBER, UNFINISHED, locks, measure, wal, wal_dir};
+use crate::process_table::{self, Process};
+use crate::program::EtcdProgram;
+use crate::{Installation, blocking, flags, log};
 
 /// The space that etcd takes for two segments of its log.
 const LOG_RESERVE_BYTES: u64 = 128_000_000;

@@ -66,7 +66,7 @@ impl Starts {
 }
 
 /// Returns the end of each log of this control-plane container, with the newest log first.
-pub(crate) fn read_logs(kubelet_config: &Path, container: &str) -> Vec<String> {
+pub fn read_logs(kubelet_config: &Path, container: &str) -> Vec<String> {
     let Ok(kubelet) = Kubelet::read(kubelet_config) else { return Vec::new() };
     let mut files: Vec<PathBuf> =
         children(&kubelet.pod_logs()).iter().flat_map(|pod| children(&pod.join(container))).collect();

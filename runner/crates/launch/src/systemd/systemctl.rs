@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::time::{Duration, SystemTime};
 
+use runner_core::Problem;
 use tokio::process::Command;
 
 use crate::refuse;
-use runner_core::Problem;
 
 /// How long most commands may take.
 const ANSWER: Duration = Duration::from_secs(30);
@@ -208,7 +208,7 @@ pub(super) async fn stop_and_start(unit: &str) -> Result<(), Problem> {
 }
 
 /// Ends the unit's program, waits until it has ended, and starts it again.
-pub(crate) async fn restart(unit: &str) -> Result<(), Problem> {
+pub async fn restart(unit: &str) -> Result<(), Problem> {
     systemctl(&["restart", unit], STOP).await.map(drop)
 }
 

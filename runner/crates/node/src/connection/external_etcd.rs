@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
+use runner_core::url::is_loopback;
+use runner_kubeadm::successor::own_node::OwnManifests;
 use runner_policy::defaults::Defaults;
 
 use crate::connection::trust::Trust;
-use crate::connection::urls::is_loopback;
-use crate::successor::own_node::OwnManifests;
 
 /// How this node's API server connects to etcd.
 pub struct ExternalEtcd {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use runner_core::Failure;
 use runner_core::url::host;
-use runner_launch::kubeadm::DefaultAddress;
+use runner_kubeadm::DefaultAddress;
 use runner_launch::source_toward;
 use tokio::net::lookup_host;
 use tokio::time::timeout;

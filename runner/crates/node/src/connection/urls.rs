@@ -67,14 +67,10 @@ fn check_parts(url: &str, insecure: bool) -> Result<(), Failure> {
     }
 }
 
-/// Whether the URL leads to the machine on which it is used.
-pub(crate) fn is_loopback(url: &str) -> bool {
-    host(url) == "localhost" || host(url).parse().is_ok_and(|address: std::net::IpAddr| address.is_loopback())
-}
-
 #[cfg(test)]
 mod tests {
     use runner_core::message::testing::Plain as _;
+    use runner_core::url::host;
 
     use super::*;
 

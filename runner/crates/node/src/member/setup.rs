@@ -7,6 +7,7 @@ use runner_core::message::Message;
 use runner_core::pipeline::{Journal, JournalState, RunPlan};
 use runner_core::ports::DataDir;
 use runner_core::{Failure, message, runner};
+use runner_kubeadm::successor::proof::OwedProof;
 use runner_launch::MemberConfig;
 use runner_tls::ClientTls;
 use tempfile::TempDir;
@@ -17,7 +18,6 @@ use crate::host::Host;
 use crate::member::launcher::ChosenLauncher;
 use crate::run::settings::RunSettings;
 use crate::state::MemberState;
-use crate::successor::proof::OwedProof;
 
 /// The set-up of this node's member. The journal keeps it, so that `resume` and `rollback` need no arguments.
 #[derive(Clone, Debug)]

@@ -6,7 +6,10 @@ use runner_config::policy::Backup;
 use runner_core::Failure;
 use runner_core::cluster::Member;
 use runner_core::cluster::requirement::AppliedPolicy;
+use runner_core::pipeline::{Journal, Record};
 use runner_core::policy::summary::StandingPolicy;
+use runner_kubeadm::successor::endpoint::EndpointCheck;
+use runner_kubeadm::successor::proof::{OwedProof, ProofTerms};
 use runner_kubernetes::KubernetesSettings;
 use runner_policy::choice::{NodePolicy, PluginInput};
 use runner_policy::chosen_plugin::ChosenPlugin;
@@ -18,8 +21,6 @@ use crate::connection::trust::Trust;
 use crate::member::launcher::ChosenLauncher;
 use crate::member::setup::MemberSetup;
 use crate::run::settings::RunSettings;
-use crate::successor::endpoint::EndpointCheck;
-use crate::successor::proof::{OwedProof, ProofTerms};
 
 /// The stored fields. The journal of an earlier release may lack those that have a default. The run's limits are in its plan.
 #[derive(Serialize, Deserialize)]
@@ -136,8 +137,17 @@ impl MemberSetup {
     }
 }
 
+/// Writes the proof's terms to the journal if it has others, so that `runner resume` keeps a later waiver or pause.
+pub(crate) fn record_proof_terms(terms: &ProofTerms, journal: &mut Journal) -> Result<(), Failure> {
+    let Some(mut beginning) = journal.state().begun.clone() else { return Ok(()) };
+    if !replace_proof_terms(&mut beginning.setup, terms) {
+        return Ok(());
+    }
+    journal.write(Record::Begun(Box::new(beginning))).map_err(|error| Failure::bad_input(error.to_string()))
+}
+
 /// Writes these terms into a stored set-up that has a proof, and leaves the rest as it is. Returns whether they were different.
-pub(crate) fn replace_proof_terms(setup: &mut Value, terms: &ProofTerms) -> bool {
+fn replace_proof_terms(setup: &mut Value, terms: &ProofTerms) -> bool {
     let terms = serde_json::json!(terms);
     match setup.pointer_mut("/nodeProof/terms") {
         Some(recorded) if *recorded != terms => {

@@ -1,18 +1,11 @@
 //! A join as a command asks for it, and how that becomes a run.
 
-use crate::certificates::issuer::{Issuer, Purpose};
-use crate::connection::discovery::Found;
-use crate::connection::route::check_route;
-use crate::kubeadm_config_map;
-use crate::member::seal;
-use crate::member::setup::MemberSetup;
-use crate::run::settings::RunSettings;
-use crate::workflows::join::{OtherNode, Prepared};
 use runner_config::kubeadm::NodeKind;
 use runner_core::Failure;
 use runner_core::pipeline::RunPlan;
 use runner_core::terms::LauncherKind;
 use runner_core::workflow::Join;
+use runner_kubeadm::config_map;
 use runner_kubernetes::Api;
 use runner_launch::ClusterQuota;
 use runner_policy::choice::NodePolicy;
@@ -23,7 +16,14 @@ use super::cluster::ClusterRequest;
 use super::kubeadm::KubeadmRequest;
 use super::launcher::LauncherRequest;
 use super::member::MemberRequest;
+use crate::certificates::issuer::{Issuer, Purpose};
+use crate::connection::discovery::Found;
+use crate::connection::route::check_route;
 use crate::host::Host;
+use crate::member::seal;
+use crate::member::setup::MemberSetup;
+use crate::run::settings::RunSettings;
+use crate::workflows::join::{OtherNode, Prepared};
 
 /// What a command says about a join.
 #[derive(Debug, Default)]
@@ -105,7 +105,7 @@ impl JoinRequest {
         notes.extend(launcher.inherit_settings(&voter_arguments, defaults).await);
         notes.extend(launcher.use_quota(ClusterQuota::of_voters(&quotas)));
         if let Some(api) = api.filter(|_| !self.uses_config_map()) {
-            notes.extend(kubeadm_config_map::warn_if_unused(&api).await);
+            notes.extend(config_map::warn_if_unused(&api).await);
         }
         let mut run = RunSettings { notes, ..RunSettings::new(defaults, chosen, kubernetes) };
         if self.cluster.kubernetes.is_off() {

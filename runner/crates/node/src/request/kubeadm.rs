@@ -4,12 +4,12 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::kubeadm_config_map;
-use crate::kubeadm_config_map::CONFIG_MAP;
 use parking_lot::Mutex;
 use runner_config::kubeadm::{Documents, NodeDocument, NodeFile, NodeKind, Notice};
 use runner_core::message::Message;
 use runner_core::{Failure, message, runner};
+use runner_kubeadm::config_map;
+use runner_kubeadm::config_map::CONFIG_MAP;
 use runner_kubernetes::Api;
 use runner_launch::etcd_file_hint;
 use runner_policy::defaults::Defaults;
@@ -108,7 +108,7 @@ async fn use_config_map(documents: &mut Documents, api: Option<&Api>) -> Result<
             )
         }));
     };
-    let Some((cluster, notices)) = kubeadm_config_map::read(api).await? else {
+    let Some((cluster, notices)) = config_map::read(api).await? else {
         let source = if documents.cluster.is_some() { file.to_string() } else { "the defaults".to_owned() };
         return Ok(Some(format!(
             "the cluster has no ClusterConfiguration in a {CONFIG_MAP}; the command line and \

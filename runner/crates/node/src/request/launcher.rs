@@ -2,19 +2,19 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::member::default_launcher;
-use crate::member::launcher::ChosenLauncher;
-use crate::state::MemberState;
 use runner_core::code::Code;
 use runner_core::terms::LauncherKind;
 use runner_core::{Failure, Finding};
-use runner_launch::kubeadm::DefaultAddress;
+use runner_kubeadm::DefaultAddress;
 use runner_launch::{ExternalConfig, ProcessConfig, StaticPodConfig, SystemdConfig, listen_client_urls, resolved};
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_tls::pki::Pki;
 
 use super::member::MemberSettings;
+use crate::member::default_launcher;
+use crate::member::launcher::ChosenLauncher;
+use crate::state::MemberState;
 
 /// What a command says about the launcher. `None` leaves the choice to the defaults.
 #[derive(Clone, Debug, Default)]

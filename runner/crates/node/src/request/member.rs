@@ -4,19 +4,19 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use crate::connection::urls::check_url;
-use crate::member::planned::Planned;
 use runner_core::code::Code;
 use runner_core::ports::MemberSpec;
 use runner_core::url::host;
 use runner_core::{Failure, Finding};
-use runner_launch::kubeadm::DefaultAddress;
+use runner_kubeadm::DefaultAddress;
 use runner_launch::{ArgOrigin, ExternalConfig, MemberConfig, MemberTls};
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_tls::pki::Pki;
 
 use super::trust::Plain;
+use crate::connection::urls::check_url;
+use crate::member::planned::Planned;
 
 /// What a command says about this node's member. `None` and an empty list leave the choice to the defaults.
 #[derive(Clone, Debug, Default)]

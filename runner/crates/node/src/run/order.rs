@@ -9,6 +9,7 @@ use runner_core::pipeline::{RunPlan, Services};
 use runner_core::workflow::Workflow;
 use runner_core::{Failure, Finding};
 use runner_host::Recorder;
+use runner_kubeadm::successor::platform::ControlPlane;
 use runner_kubernetes::KubernetesSession;
 use runner_policy::Policy;
 use runner_policy::backups::open_backups;
@@ -21,7 +22,6 @@ use crate::host::{Host, LockHolder, RunReport};
 use crate::member::setup::MemberSetup;
 use crate::run::settings::RunSettings;
 use crate::state::MemberState;
-use crate::successor::platform::ControlPlane;
 
 /// What a run of any workflow is built from.
 #[derive(Clone, Copy)]

@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 
 use runner_core::Finding;
+use runner_kubeadm::successor::endpoint::EndpointCheck;
 use runner_kubernetes::KubernetesSettings;
 use runner_policy::choice::NodePolicy;
 use runner_policy::defaults::Defaults;
 
 use crate::run::plugin_site::choose_kubeconfig;
-use crate::successor::endpoint::EndpointCheck;
 
 /// The policy of a run, and what the run uses of Kubernetes.
 #[derive(Clone, Debug, Default)]

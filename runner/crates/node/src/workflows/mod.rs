@@ -16,6 +16,5 @@ pub mod remove;
 pub mod replace;
 pub mod reset;
 pub mod resume;
-pub mod stand_in;
 pub mod start;
 pub mod watch;

@@ -8,8 +8,9 @@ use std::time::Duration;
 use runner_config::kubeadm::{CertificateSettings, MergedUrls};
 use runner_core::code::Code;
 use runner_core::terms::LauncherKind;
+use runner_core::text::join_for_shell;
 use runner_core::{Failure, Finding};
-use runner_launch::kubeadm::{DefaultAddress, shell};
+use runner_kubeadm::DefaultAddress;
 use runner_launch::{PodPatch, listen_client_urls};
 use runner_tls::pki::Pki;
 
@@ -100,7 +101,7 @@ impl FromKubeadm {
     pub fn warn_if_unused(&self, launcher: LauncherKind) -> Option<Finding> {
         let mut unused = Vec::new();
         if launcher == LauncherKind::External {
-            unused.extend((!self.etcd_args.is_empty()).then(|| shell(&self.etcd_args)));
+            unused.extend((!self.etcd_args.is_empty()).then(|| join_for_shell(&self.etcd_args)));
             unused.extend(self.merged_urls.iter().map(|urls| urls.to_argument("…", "…", "…")));
             // Their values may be secrets.
             unused.extend(self.etcd_env.keys().map(|name| format!("the variable {name}")));

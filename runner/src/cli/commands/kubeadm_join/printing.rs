@@ -1,6 +1,7 @@
 //! The commands that `runner kubeadm-join` prints: the three of `--print`, and itself.
 
-use runner_launch::kubeadm::{Plan, Secrets, shell};
+use runner_core::text::join_for_shell;
+use runner_kubeadm::driver::{Plan, Secrets};
 
 use crate::cli::args::kubeadm_line::respell_verbosity;
 use crate::cli::args::policy::spell_labels_variable;
@@ -27,7 +28,10 @@ pub(super) fn print(plan: &Plan, standby: bool, secrets: &Secrets, context: &Con
 fn text(plan: &Plan, standby: bool) -> String {
     let rest = if standby { "once the member has a vote: kubeadm's remaining phases" } else { "kubeadm's remaining phases" };
     let commands = plan.lines.iter().zip(["kubeadm's phases before etcd", "the etcd member", rest]).enumerate();
-    commands.map(|(i, (line, what))| format!("# {}. {what}\n{}", i + 1, shell(&line.words))).collect::<Vec<_>>().join("\n")
+    commands
+        .map(|(i, (line, what))| format!("# {}. {what}\n{}", i + 1, join_for_shell(&line.words)))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Returns this process's command line, with flags for its variables. The shell in which the line is pasted may lack those.
@@ -65,7 +69,7 @@ pub(super) fn own_arguments(all: impl Iterator<Item = String>) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use runner_launch::kubeadm::{Known, PlanInput};
+    use runner_kubeadm::driver::{Known, PlanInput};
 
     use super::*;
 
@@ -93,6 +97,6 @@ mod tests {
         let given = "runner kubeadm-join --replace cp-2 -y --config join.yaml --print";
         let own = own_arguments(given.split(' ').map(str::to_owned));
         let lines = Plan::documented(&PlanInput { replaces: Some("cp-2"), runner: &own, ..input }).lines;
-        assert_eq!(shell(&lines[1].words), "runner replace cp-2 -y --config join.yaml --launcher=static-pod");
+        assert_eq!(join_for_shell(&lines[1].words), "runner replace cp-2 -y --config join.yaml --launcher=static-pod");
     }
 }

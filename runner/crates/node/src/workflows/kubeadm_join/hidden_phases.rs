@@ -3,7 +3,7 @@
 use runner_core::cluster::{MemberId, View};
 use runner_core::terms::Outcome;
 use runner_core::{Failure, message, runner};
-use runner_launch::kubeadm::CommandLine;
+use runner_kubeadm::driver::CommandLine;
 
 use super::NodeJoin;
 use crate::workflows::join::Prepared;

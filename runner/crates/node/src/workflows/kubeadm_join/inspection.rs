@@ -2,15 +2,15 @@
 
 use runner_core::code::Code;
 use runner_core::{Failure, Finding};
+use runner_kubeadm::successor::comparison::compare;
+use runner_kubeadm::successor::old_node::OldNode;
+use runner_kubeadm::successor::own_node::{OwnManifests, describe_missing_files};
 use runner_kubernetes::explain_unready_node;
 use runner_kubernetes::static_pods::{Flags, parse_flags};
 use runner_launch::StaticPodLauncher;
 
 use super::NodeJoin;
 use crate::member::launcher::ChosenLauncher;
-use crate::successor::comparison::compare;
-use crate::successor::old_node::OldNode;
-use crate::successor::own_node::{OwnManifests, describe_missing_files};
 use crate::workflows::join::Prepared;
 
 const COPY_HINT: &str = "copy each such file from another control-plane node; kubeadm copies only certificates";

@@ -5,19 +5,19 @@ use std::path::{Path, PathBuf};
 use runner_config::kubeadm::{ClusterDocument, Discovery, Documents, IMAGE_REPOSITORY};
 use runner_core::pipeline::{JournalState, Operation, Replaced};
 use runner_core::terms::Outcome;
+use runner_core::text::join_for_shell;
 use runner_core::{Failure, message, runner};
+use runner_kubeadm::driver::{CommandLine, DO_NOT_RESET, Done, Folder, Part, Phases, Plan, PlanInput, Program, Secrets};
+use runner_kubeadm::node_files::own_cluster::OwnCluster;
+use runner_kubeadm::node_files::{input, same_cluster, shared_certificates};
+use runner_kubeadm::{DefaultAddress, config_map};
 use runner_launch::KUBELET_CONFIG;
-use runner_launch::kubeadm::{
-    CommandLine, DO_NOT_RESET, DefaultAddress, Done, Folder, Part, Plan, PlanInput, Program, Secrets, shell,
-};
 use runner_policy::defaults::Defaults;
 use runner_policy::defaults::documents::layered;
 use runner_policy::resumption::GivenPolicy;
 use tokio_util::sync::CancellationToken;
 
 use self::inspection::PlannedNode;
-use self::own_cluster::OwnCluster;
-use self::phases::Phases;
 use self::purpose::NodePurpose;
 use super::join::{Prepared, execute_run};
 use super::reset;
@@ -25,22 +25,17 @@ use crate::certificates::stale;
 use crate::connection::route::check_route;
 use crate::connection::trust::Trust;
 use crate::host::Host;
-use crate::kubeadm_config_map;
 use crate::member::setup::MemberSetup;
+use crate::member::stored_setup::record_proof_terms;
 use crate::request::join::JoinRequest;
 use crate::state::MemberState;
 
 mod hidden_phases;
-mod input;
 mod inspection;
 mod node_proof;
-mod own_cluster;
-mod phases;
 mod preflight;
 pub mod purpose;
-mod same_cluster;
 mod same_etcd;
-mod shared_certificates;
 mod standby;
 
 /// The folder that kubeadm writes to; it is hard-coded in kubeadm.
@@ -293,7 +288,7 @@ impl NodeJoin<'_> {
             ended = self.prepare_phases(&retry).drive(interrupt).await;
         }
         listener.abort();
-        let again = format!("runner kubeadm-join {}", shell(&self.typed));
+        let again = format!("runner kubeadm-join {}", join_for_shell(&self.typed));
         ended.map_err(|error| error.explain(line, &again, self.etcd_is_here()))
     }
 
@@ -374,7 +369,7 @@ impl NodeJoin<'_> {
                 prepared.setup.run.endpoint_check.clone().filter(|_| !self.purpose.ignores_api_endpoint);
             self.complete_proof(&mut setup, remaining_phases);
             if let Some(proof) = &setup.node_proof {
-                proof.record_terms(&mut journal)?;
+                record_proof_terms(&proof.terms, &mut journal)?;
             }
             let ended = execute_run(Operation::Resume, plan, &setup, journal, &prepared.state, self.host).await?;
             if ended != Outcome::StandingBy || self.purpose.standby {
@@ -416,7 +411,7 @@ impl NodeJoin<'_> {
         }
         // Warnings are printed where the documents are applied to the defaults.
         if let Some(api) = self.join.cluster.kubernetes.api(&self.defaults)?
-            && let Some((cluster, _)) = kubeadm_config_map::read(&api).await?
+            && let Some((cluster, _)) = config_map::read(&api).await?
         {
             self.documents.cluster = Some(cluster);
             self.has_config_map = true;
@@ -460,7 +455,7 @@ impl NodeJoin<'_> {
         self.host.say(&message!(
             "{} gives it the vote and completes the node, also if {} has promoted it; a token in \
              --config must be valid then",
-            runner!(KubeadmJoin, self.secrets.redact(&shell(&again))),
+            runner!(KubeadmJoin, self.secrets.redact(&join_for_shell(&again))),
             runner!(Watch)
         ));
         self.host.say(message!(
@@ -470,7 +465,7 @@ impl NodeJoin<'_> {
     }
 
     fn say_how_kubeadm_stands(&self) {
-        let again = self.secrets.redact(&shell(&self.typed));
+        let again = self.secrets.redact(&join_for_shell(&self.typed));
         let goes_on = message!("run {} to continue from here", runner!(KubeadmJoin, again));
         let peeked = self.state.peek().ok().flatten();
         let state = peeked.map(|seen| seen.state).filter(JournalState::unfinished);

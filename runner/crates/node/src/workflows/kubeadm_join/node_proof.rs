@@ -5,14 +5,14 @@ use std::sync::Arc;
 use runner_core::Failure;
 use runner_core::cluster::Member;
 use runner_core::terms::Outcome;
+use runner_kubeadm::driver::CommandLine;
+use runner_kubeadm::successor::old_node::OldNode;
+use runner_kubeadm::successor::proof::{OwedProof, has_run_remaining_phases};
 use runner_kubernetes::Api;
-use runner_launch::kubeadm::CommandLine;
 
 use super::NodeJoin;
 use super::inspection::name_node;
 use crate::member::setup::MemberSetup;
-use crate::successor::old_node::OldNode;
-use crate::successor::proof::{OwedProof, has_run_remaining_phases};
 use crate::workflows::join::Prepared;
 
 impl NodeJoin<'_> {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use runner_launch::kubeadm::{CommandLine, KubeadmError};
+use runner_kubeadm::driver::{CommandLine, KubeadmError};
 use runner_policy::defaults::documents::layered;
 
 use super::NodeJoin;

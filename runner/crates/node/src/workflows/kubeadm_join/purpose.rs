@@ -3,9 +3,9 @@
 use runner_core::pipeline::{JournalState, Replaced, observe_led};
 use runner_core::workflow::{RepeatedReplacement, Role, check_continuation, continue_replacement};
 use runner_core::{Failure, message, runner};
+use runner_kubeadm::successor::proof::ProofTerms;
 
 use crate::host::Host;
-use crate::successor::proof::ProofTerms;
 use crate::workflows::join::Prepared;
 use crate::workflows::replace::confirm_replacement;
 

@@ -2,8 +2,8 @@
 
 use runner_core::Failure;
 use runner_core::terms::Outcome;
+use runner_kubeadm::driver::register_with_taints;
 use runner_kubernetes::{CONTROL_PLANE, taint_node};
-use runner_launch::kubeadm::register_with_taints;
 use runner_policy::defaults::documents::layered;
 
 use super::NodeJoin;

@@ -13,7 +13,7 @@ use runner_tls::pki::is_server_of_ca;
 use super::own_cluster::{OwnCluster, advise_new_start, hash_ca};
 
 /// Succeeds only if the discovery is known to lead to the node's own cluster.
-pub(super) async fn check(discovery: &Discovery, own: &OwnCluster) -> Result<(), Failure> {
+pub async fn check(discovery: &Discovery, own: &OwnCluster) -> Result<(), Failure> {
     let (endpoint, hashes) = resolve(discovery).await?;
     let is_own_ca_pinned = hashes.iter().any(|hash| own.has_ca(hash));
 

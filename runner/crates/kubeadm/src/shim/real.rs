@@ -6,7 +6,6 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use runner_core::Failure;
-use runner_policy::paths::absolute;
 
 /// Names the real kubeadm, if it is not found by its name.
 const PROGRAM_VARIABLE: &str = "RUNNER_KUBEADM";
@@ -40,7 +39,7 @@ pub fn find(called: &Path) -> Result<RealKubeadm, Failure> {
         None => beside.into_iter().chain(folders).flat_map(|folder| NAMES.map(|name| folder.join(name))).collect(),
     };
     let found = candidates.into_iter().find(|path| identify(path).is_some_and(|file| !known.contains(&file)));
-    let path = found.map(absolute).ok_or_else(|| match named {
+    let path = found.and_then(|path| std::path::absolute(path).ok()).ok_or_else(|| match named {
         Some(path) => {
             Failure::bad_input(format!("{PROGRAM_VARIABLE}: {} is no program, or leads back to runner", path.display()))
                 .hint("name the real kubeadm")

@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::time::Duration;
 
+use runner_core::Failure;
+use runner_core::terms::Outcome;
 use serde::Deserialize;
 use tokio::process::Command;
 
 use super::phases::{Known, NEWEST, OLDEST};
 use super::probe;
-use runner_core::Failure;
-use runner_core::terms::Outcome;
 
 /// How long kubeadm may take to answer. It usually takes about 100 ms, but a slow disk may need longer to load it.
 const LIMIT: Duration = Duration::from_secs(20);

@@ -4,20 +4,20 @@ use std::fmt;
 
 use async_trait::async_trait;
 use runner_core::Failure;
-use runner_launch::kubeadm::{CommandLine, Driver, KubeadmError, Secrets};
 use tokio_util::sync::CancellationToken;
 
+use crate::driver::{CommandLine, Driver, KubeadmError, Secrets};
 use crate::successor::proof::RemainingPhases;
 
 /// One of kubeadm's commands.
-pub(super) struct Phases {
-    pub(super) line: CommandLine,
-    pub(super) secrets: Secrets,
-    pub(super) announce: Box<dyn Fn(String) + Send + Sync>,
+pub struct Phases {
+    pub line: CommandLine,
+    pub secrets: Secrets,
+    pub announce: Box<dyn Fn(String) + Send + Sync>,
 }
 
 impl Phases {
-    pub(super) async fn drive(&self, interrupt: CancellationToken) -> Result<(), KubeadmError> {
+    pub async fn drive(&self, interrupt: CancellationToken) -> Result<(), KubeadmError> {
         let tell = |words: &str| (self.announce)(format!("kubeadm: {}", self.secrets.redact(words)));
         Driver { tell: &tell, interrupt }.run(&self.line).await
     }

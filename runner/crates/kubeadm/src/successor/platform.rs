@@ -13,11 +13,11 @@ use runner_etcd::EtcdCluster;
 use super::endpoint::EndpointCheck;
 
 /// A removal has no `nodes`, and a plain join has no `successor`.
-pub(crate) struct ControlPlane {
-    pub(crate) nodes: Option<Arc<dyn Platform>>,
-    pub(crate) cluster: Arc<EtcdCluster>,
-    pub(crate) endpoint: Option<EndpointCheck>,
-    pub(crate) successor: Option<Arc<dyn SuccessorNode>>,
+pub struct ControlPlane {
+    pub nodes: Option<Arc<dyn Platform>>,
+    pub cluster: Arc<EtcdCluster>,
+    pub endpoint: Option<EndpointCheck>,
+    pub successor: Option<Arc<dyn SuccessorNode>>,
 }
 
 #[async_trait]

@@ -1,5 +1,6 @@
 //! Plans which command lines are run, and in which order.
 
+
 use super::parts::{Done, Part};
 use super::phases::{self, Known};
 
@@ -127,9 +128,4 @@ impl Part {
             Self::Finish => "kubeadm does the rest: bootstrap, labels and taints, waiting for the control plane",
         }
     }
-}
-
-/// Returns the words as a command line, with quotes where a shell needs them.
-pub fn shell(words: &[String]) -> String {
-    words.iter().map(|word| runner_core::text::quote_for_shell(word)).collect::<Vec<_>>().join(" ")
 }

@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
+use runner_core::Failure;
+
 use super::phases::{ETCD_IN_CONTROL_PLANE_JOIN, Known, LISTED_BY_NEWEST};
 use super::program::{ask, run};
-use runner_core::Failure;
 
 const INVALID_PHASE: &str = "no-such-phase";
 

@@ -41,11 +41,11 @@ impl OwnManifests {
         Self { pods }
     }
 
-    pub(crate) fn find_api_server(&self) -> Option<&StaticPod> {
+    pub fn find_api_server(&self) -> Option<&StaticPod> {
         self.pods.iter().find(|pod| pod.name == API_SERVER)
     }
 
-    pub(crate) fn has_etcd(&self) -> bool {
+    pub fn has_etcd(&self) -> bool {
         self.pods.iter().any(|pod| pod.name == ETCD)
     }
 
@@ -57,7 +57,7 @@ impl OwnManifests {
     }
 
     /// Lists the API server's input files that this node lacks. A file of the image cannot be seen, and is skipped.
-    pub(crate) fn list_missing_files(&self) -> Vec<MissingFile> {
+    pub fn list_missing_files(&self) -> Vec<MissingFile> {
         let Some(server) = self.find_api_server() else { return Vec::new() };
         let mut missing = Vec::new();
         for (flag, value) in &server.flags {
@@ -77,7 +77,7 @@ impl OwnManifests {
     }
 
     /// Warns of each path that a static pod mounts and this node lacks. A copied manifest may name a file that only the first node has.
-    pub(crate) fn warn_of_missing_paths(&self) -> Vec<Finding> {
+    pub fn warn_of_missing_paths(&self) -> Vec<Finding> {
         let mut warnings = Vec::new();
         for pod in &self.pods {
             for path in pod.needed_paths.iter().filter(|path| !path.exists()) {
@@ -94,7 +94,7 @@ impl OwnManifests {
 }
 
 /// Says which files are missing, or returns `None` if none is.
-pub(crate) fn describe_missing_files(files: &[MissingFile]) -> Option<String> {
+pub fn describe_missing_files(files: &[MissingFile]) -> Option<String> {
     let names: Vec<_> = files.iter().map(|file| format!("{} (--{})", file.path.display(), file.flag)).collect();
     (!names.is_empty()).then(|| format!("this node lacks a file that its API server needs: {}", names.join(", ")))
 }

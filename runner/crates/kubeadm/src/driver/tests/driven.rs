@@ -5,10 +5,10 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use runner_core::message::testing::Plain as _;
+use runner_core::terms::Outcome;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use runner_core::terms::Outcome;
 
 /// Writes the stand-in into this folder and returns its path.
 fn script(folder: &Path, text: &str) -> String {

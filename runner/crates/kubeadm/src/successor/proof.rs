@@ -8,19 +8,18 @@ use std::time::Duration;
 use async_trait::async_trait;
 use jiff::SignedDuration;
 use runner_core::message::Message;
-use runner_core::pipeline::{Journal, Record};
 use runner_core::ports::SuccessorNode;
 use runner_core::{Failure, Problem, clock, message, runner};
 use runner_kubernetes::static_pods::{API_SERVER, StaticPod};
 use runner_kubernetes::{Api, ApiError, explain_unready_node};
 use runner_launch::KUBELET_CONFIG;
-use runner_launch::kubeadm::{Folder, Part, explain_api_server_exit};
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
 use super::old_node::OldNode;
 use super::own_node::{OwnManifests, describe_missing_files};
-use crate::member::stored_setup::replace_proof_terms;
+use crate::driver::{Folder, Part};
+use crate::successor::api_server_log::explain_api_server_exit;
 
 /// The kubelet waits for up to five minutes before it restarts a container that has crashed.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(6 * 60);
@@ -114,17 +113,8 @@ impl OwedProof {
         Self { version: FormatVersion::First, node, old_node: old.map(record_node), kubeadm, terms, remaining_phases: None }
     }
 
-    /// Writes this proof's terms to the journal if it has others, so that `runner resume` keeps a later waiver or pause.
-    pub(crate) fn record_terms(&self, journal: &mut Journal) -> Result<(), Failure> {
-        let Some(mut beginning) = journal.state().begun.clone() else { return Ok(()) };
-        if !replace_proof_terms(&mut beginning.setup, &self.terms) {
-            return Ok(());
-        }
-        journal.write(Record::Begun(Box::new(beginning))).map_err(|error| Failure::bad_input(error.to_string()))
-    }
-
     /// Returns the proof for the run with this id.
-    pub(crate) fn open(&self, run: &str) -> Arc<dyn SuccessorNode> {
+    pub fn open(&self, run: &str) -> Arc<dyn SuccessorNode> {
         let folder = Folder { kubernetes: self.kubeadm.kubernetes.clone(), record: self.kubeadm.record.clone() };
         Arc::new(NodeProof { owed: self.clone(), run: run.to_owned(), folder })
     }
@@ -136,7 +126,7 @@ fn has_lasted(pod: &StaticPod) -> bool {
 }
 
 /// Whether kubeadm's remaining phases have succeeded within the run with this id.
-pub(crate) fn has_run_remaining_phases(folder: &Folder, run: &str) -> bool {
+pub fn has_run_remaining_phases(folder: &Folder, run: &str) -> bool {
     folder.has_input(Part::Finish, run)
 }
 

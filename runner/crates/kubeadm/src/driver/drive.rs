@@ -4,6 +4,9 @@ use std::collections::VecDeque;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
+use runner_core::Failure;
+use runner_core::terms::Outcome;
+use runner_core::text::join_for_shell;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::process::{Child, Command};
@@ -11,9 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::parts::Part;
 use super::phases;
-use super::plan::{CommandLine, shell};
-use runner_core::Failure;
-use runner_core::terms::Outcome;
+use super::plan::CommandLine;
 
 /// How long kubeadm may take to exit after SIGTERM. It has no work of its own left to do then.
 const LAST: Duration = Duration::from_secs(10);
@@ -180,6 +181,6 @@ impl KubeadmError {
         Failure::new(outcome, what)
             .hint(state)
             .hint(format!("after fixing the cause, run `{again}` to continue from here"))
-            .hint(format!("the command was: {}", shell(&line.words)))
+            .hint(format!("the command was: {}", join_for_shell(&line.words)))
     }
 }

@@ -6,15 +6,16 @@ use std::path::Path;
 
 use runner_core::code::Code;
 use runner_core::{Failure, message, runner};
-use runner_launch::kubeadm::DO_NOT_RESET;
 
-pub(super) const DOWNLOAD_PHASE: &str = "control-plane-prepare/download-certs";
+use crate::driver::DO_NOT_RESET;
+
+pub const DOWNLOAD_PHASE: &str = "control-plane-prepare/download-certs";
 
 /// What all control-plane nodes have in common. The CAs' keys may be kept elsewhere.
 const FILES: [&str; 5] = ["pki/ca.crt", "pki/front-proxy-ca.crt", "pki/sa.key", "pki/sa.pub", "pki/etcd/ca.crt"];
 
 /// Fails unless kubeadm can prepare the node without the download.
-pub(super) fn check_complete(folder: &Path) -> Result<(), Failure> {
+pub fn check_complete(folder: &Path) -> Result<(), Failure> {
     let signing_key = (!folder.join("admin.conf").exists()).then_some("pki/ca.key");
     let missing: Vec<_> = FILES.into_iter().chain(signing_key).filter(|file| !folder.join(file).exists()).collect();
     if missing.is_empty() {

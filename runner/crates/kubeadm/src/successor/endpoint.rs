@@ -8,7 +8,7 @@ use futures::future::{join_all, try_join_all};
 use runner_core::Finding;
 use runner_core::cluster::{Cluster as _, Member, MemberId, View};
 use runner_core::code::Code;
-use runner_core::url::host;
+use runner_core::url::{host, is_loopback};
 use runner_etcd::EtcdCluster;
 use runner_kubernetes::static_pods::{API_SERVER, StaticPod};
 use runner_kubernetes::{Api, ApiError, KubernetesSettings, read_control_plane_endpoint};
@@ -19,7 +19,6 @@ use tokio::time::timeout;
 use super::api_servers::{ApiServer, Endpoint, judge};
 use super::old_node::find_node_name;
 use super::own_node::read_api_port;
-use crate::connection::urls::is_loopback;
 
 /// How long the check may delay a removal. The API server is often away while etcd is unwell.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
@@ -41,7 +40,7 @@ pub struct EndpointCheck {
     lacks_kubeconfig: bool,
     /// Whether the member's successor brings an API server.
     #[serde(default)]
-    pub(crate) adds_api_server: bool,
+    pub adds_api_server: bool,
 }
 
 /// The cluster from which a member is to leave.
@@ -53,7 +52,7 @@ struct Departure<'a> {
 }
 
 impl EndpointCheck {
-    pub(crate) fn new(settings: Option<&KubernetesSettings>) -> Self {
+    pub fn new(settings: Option<&KubernetesSettings>) -> Self {
         let kubeconfig = settings.and_then(|settings| settings.kubeconfig.clone());
         Self { kubeconfig, lacks_kubeconfig: settings.is_none(), adds_api_server: false }
     }

@@ -14,18 +14,18 @@ const KUBECONFIGS: [&str; 5] =
 
 /// The cluster on which all of the node's files agree.
 #[derive(Default)]
-pub(super) struct OwnCluster {
+pub struct OwnCluster {
     /// The `HOST:PORT` of each kubeconfig.
-    pub(super) endpoints: Vec<String>,
+    pub endpoints: Vec<String>,
     /// The CAs that every file has, in DER. A file has several while the CA is rotated.
-    pub(super) cas: Vec<Vec<u8>>,
+    pub cas: Vec<Vec<u8>>,
     /// The files that were read, for messages.
     files: Vec<String>,
 }
 
 impl OwnCluster {
     /// Returns `None` if the node has neither a kubeconfig nor a member's CA.
-    pub(super) fn read(folder: &Path, has_member: bool) -> Result<Option<Self>, Failure> {
+    pub fn read(folder: &Path, has_member: bool) -> Result<Option<Self>, Failure> {
         let mut own = Self::default();
         // The kubelet creates an empty file where a pod mounts a missing kubeconfig.
         let has_content = |path: &Path| path.metadata().is_ok_and(|file| file.len() > 0);
@@ -61,13 +61,13 @@ impl OwnCluster {
         Ok(())
     }
 
-    pub(super) fn has_ca(&self, hash: &str) -> bool {
+    pub fn has_ca(&self, hash: &str) -> bool {
         self.cas.iter().any(|ca| hash_ca(ca).eq_ignore_ascii_case(hash))
     }
 }
 
 /// Returns the hash as kubeadm's join line has it. A broken certificate gets a hash too, so that its file does not count as one without a CA.
-pub(super) fn hash_ca(der: &[u8]) -> String {
+pub fn hash_ca(der: &[u8]) -> String {
     Digest::of(parse_x509_certificate(der).map_or(der, |(_, ca)| ca.tbs_certificate.subject_pki.raw)).to_string()
 }
 
@@ -78,7 +78,7 @@ fn refuse(reason: &str) -> Failure {
         .hint(advise_new_start())
 }
 
-pub(super) fn advise_new_start() -> Message {
+pub fn advise_new_start() -> Message {
     message!(
         "to start over on this node, do not delete files: run {} if the node has an etcd member, and only then `kubeadm reset`",
         runner!(Leave).mentioned()

@@ -7,7 +7,7 @@ use runner_core::user_file;
 use runner_supply::Digest;
 
 /// Returns a digest of kubeadm's arguments, these files and the patches. The secrets in them cannot be read from the digest.
-pub(super) fn compute_digest(arguments: &[String], named: &[&Path], patches: Option<&Path>) -> String {
+pub fn compute_digest(arguments: &[String], named: &[&Path], patches: Option<&Path>) -> String {
     let entries = patches.and_then(|folder| folder.read_dir().ok()).into_iter().flatten().flatten();
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.path()).chain(named.iter().map(PathBuf::from)).collect();
     files.retain(|file| file.is_file());

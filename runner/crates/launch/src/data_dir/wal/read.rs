@@ -5,12 +5,12 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use prost::Message;
+use runner_core::cluster::MemberId;
+use runner_core::ports::Identity;
 
 use super::messages::{Metadata, Record};
 use super::writes::read_record;
 use super::{WORD, kind};
-use runner_core::cluster::MemberId;
-use runner_core::ports::Identity;
 
 /// How many bytes of a segment are read. The two records of the header take about 60.
 const ENOUGH: u64 = 4096;
@@ -119,7 +119,7 @@ mod tests {
 
     #[test]
     fn what_is_written_is_a_real_etcds() {
-        let written = crate::wal::first_segment(ETCDS, 77, 3, ConfState::default());
+        let written = crate::data_dir::wal::first_segment(ETCDS, 77, 3, ConfState::default());
         assert!(written.len().is_multiple_of(8) && written.starts_with(&OF_A_REAL_ETCD));
     }
 

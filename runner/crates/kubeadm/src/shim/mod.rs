@@ -7,12 +7,12 @@ use std::process::{Output, Stdio};
 
 use runner_config::kubeadm::{NodeFile, NodeKind};
 use runner_core::{Failure, user_file};
-use runner_launch::kubeadm::{Known, Program};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::line::Line;
+use crate::driver::{Known, Program};
 
 mod line;
 pub mod real;

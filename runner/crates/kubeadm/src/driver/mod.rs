@@ -4,19 +4,17 @@
 //! never runs a single phase (`kubeadm join phase …`), because since 1.33 one of them silently does nothing
 //! (kubernetes/kubeadm#3262). It runs a whole join and names the phases to skip.
 
-pub use address::DefaultAddress;
-pub use api_server_log::explain_api_server_exit;
 pub use drive::{DO_NOT_RESET, Driver, KubeadmError};
+pub use invocation::Phases;
 pub use kubelet_taints::register_with_taints;
 pub use parts::{Done, Folder, Part};
 pub use phases::{Known, NEWEST, OLDEST};
-pub use plan::{CommandLine, Plan, PlanInput, shell};
+pub use plan::{CommandLine, Plan, PlanInput};
 pub use program::{Program, Version};
 pub use secrets::Secrets;
 
-mod address;
-mod api_server_log;
 mod drive;
+mod invocation;
 mod kubelet_taints;
 mod parts;
 mod phases;

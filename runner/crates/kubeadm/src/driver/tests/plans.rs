@@ -1,10 +1,12 @@
 //! The command lines of each version.
 
+use runner_core::text::join_for_shell;
+
 use super::*;
 
 fn documented(minor: u32) -> String {
     let plan = Plan::documented(&input(minor, "kubeadm", &[]));
-    plan.lines.iter().map(|line| shell(&line.words)).collect::<Vec<_>>().join("\n")
+    plan.lines.iter().map(|line| join_for_shell(&line.words)).collect::<Vec<_>>().join("\n")
 }
 
 #[test]
@@ -38,7 +40,11 @@ fn three_commands_for_each_version() {
 fn what_is_done_is_not_done_again() {
     let driven = |done: Done, can_check| {
         let plan = Plan::driven(&input(34, "kubeadm", &[]), &done, can_check);
-        plan.lines.iter().map(|line| format!("{:?}: {}", line.part, shell(&line.words))).collect::<Vec<_>>().join("\n")
+        plan.lines
+            .iter()
+            .map(|line| format!("{:?}: {}", line.part, join_for_shell(&line.words)))
+            .collect::<Vec<_>>()
+            .join("\n")
     };
     insta::assert_snapshot!(driven(Done::default(), false), @r"
     Prepare: kubeadm join --config=join.yaml --skip-phases=check-etcd,kubelet-start,etcd-join,kubelet-wait-bootstrap,control-plane-join,wait-control-plane

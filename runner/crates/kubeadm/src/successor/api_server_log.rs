@@ -3,16 +3,15 @@
 use std::path::Path;
 
 use runner_core::text::one_line;
-
-use crate::static_pod::pod_log;
+use runner_launch::read_pod_logs;
 
 /// How much of a line is shown, in characters.
 const MAX_LINE_LENGTH: usize = 400;
 
 /// Returns the error with which the API server has last exited on this node, or else the last line of its log.
 /// Returns `None` if the kubelet has no log of that server.
-pub fn explain_api_server_exit(kubelet_config: &Path) -> Option<String> {
-    let logs = pod_log::read_logs(kubelet_config, "kube-apiserver");
+pub(super) fn explain_api_server_exit(kubelet_config: &Path) -> Option<String> {
+    let logs = read_pod_logs(kubelet_config, "kube-apiserver");
     choose_line(&logs).map(|line| one_line(line, MAX_LINE_LENGTH))
 }
 

@@ -5,8 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use runner_core::{Problem, whole_file};
-
-use crate::systemd::systemctl;
+use runner_launch::restart_unit;
 
 /// kubeadm writes this file beside the kubelet's configuration (`WriteKubeletDynamicEnvFile`).
 const FILE: &str = "kubeadm-flags.env";
@@ -23,7 +22,7 @@ pub async fn register_with_taints(kubelet_config: &Path, taints: &[String]) -> R
         return Ok(());
     }
     whole_file::write_public(&path, new.as_bytes()).map_err(|error| format!("cannot write {}: {error}", path.display()))?;
-    systemctl::restart("kubelet")
+    restart_unit("kubelet")
         .await
         .map_err(|problem| problem.hint("restart the kubelet yourself, and run the same command again"))
 }
