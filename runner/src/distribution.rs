@@ -22,13 +22,13 @@
 ///
 /// A profile is a vendor's rule for its own users, not a security boundary: root can always use another program.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Distribution(pub(crate) runner_policy::distribution::Distribution);
+pub struct Distribution(pub(crate) runner_policy::distribution::Edition);
 
 impl Distribution {
     /// Creates a program with this name and version, without a built-in profile. It reads `/etc/runner/profile.toml` if
     /// that file exists.
     pub fn new(name: &'static str, version: &'static str) -> Self {
-        Self(runner_policy::distribution::Distribution::new(name, version))
+        Self(runner_policy::distribution::Edition::new(name, version))
     }
 
     /// Sets the built-in profile, as the text of a TOML file. The program then ignores `/etc/runner/profile.toml` and,

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use runner_core::Failure;
 use runner_policy::defaults::Defaults;
-use runner_policy::distribution::Distribution;
+use runner_policy::distribution::Edition;
 use runner_report::{ColorChoice, Printer};
 use tracing_subscriber::EnvFilter;
 
@@ -153,7 +153,7 @@ promotion was requested and may still take effect. The command `explain` says wh
 ///
 /// Errors are printed here, once, to stderr: `error: …` and a line for each hint.
 pub fn main() -> ExitCode {
-    run(Distribution::runner())
+    run(Edition::runner())
 }
 
 impl crate::Distribution {
@@ -163,7 +163,7 @@ impl crate::Distribution {
     }
 }
 
-fn run(distribution: Distribution) -> ExitCode {
+fn run(distribution: Edition) -> ExitCode {
     let words: Vec<_> = std::env::args_os().collect();
     if let Some(arguments) = kubeadm::find_arguments(&words) {
         return kubeadm::run(words[0].as_ref(), arguments, distribution.name()).unwrap_or_else(|failure| {
@@ -244,7 +244,7 @@ fn run(distribution: Distribution) -> ExitCode {
 fn command(defaults: &Defaults) -> clap::Command {
     let program = &defaults.distribution;
     // A vendor's program has a version of its own, to which runner's commit does not belong.
-    let version = if *program == Distribution::runner() { env!("RUNNER_VERSION_TEXT") } else { program.version() };
+    let version = if *program == Edition::runner() { env!("RUNNER_VERSION_TEXT") } else { program.version() };
     let name = leak_program_name(defaults);
     let command = Cli::command().name(name).bin_name(name).version(version);
     let command = help::with_defaults(command, defaults);

@@ -32,7 +32,7 @@ mod base;
 pub mod workflow {
     pub use crate::pipeline::leave::check_membership;
     pub use crate::pipeline::plan::continuation::{RepeatedReplacement, check_continuation, continue_replacement};
-    pub use crate::pipeline::plan::workflow::{Initiator, Join, Promotion, Removal, RemovalCondition, Role, Workflow};
+    pub use crate::pipeline::plan::workflow::{Initiator, Join, JoinRole, Promotion, Removal, RemovalCondition, Workflow};
     pub use crate::pipeline::removal::check_removal;
     pub use crate::pipeline::replacement::{check_lost_voter, check_promotable, choose_removal_condition};
 }

@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use parking_lot::Mutex;
-use runner_core::cluster::{Cluster, Source};
+use runner_core::cluster::{BackupSource, Cluster};
 use runner_core::ports::{Backup, Backups, Tell};
 use runner_core::{Problem, clock, human, owned};
 use runner_etcd::EtcdCluster;
@@ -99,7 +99,7 @@ impl BackupFolder {
 
 #[async_trait]
 impl Backups for BackupFolder {
-    async fn preflight(&self, cluster: u64, source: &Source) -> Result<(), Problem> {
+    async fn preflight(&self, cluster: u64, source: &BackupSource) -> Result<(), Problem> {
         let (folder, now) = (self.folder.clone(), clock::now());
         let there = blocking(move || match open(&folder) {
             // It is made with the first backup.
@@ -120,7 +120,7 @@ impl Backups for BackupFolder {
         }
     }
 
-    async fn make(&self, cluster: u64, source: &Source, tell: Tell<'_>) -> Result<Backup, Problem> {
+    async fn make(&self, cluster: u64, source: &BackupSource, tell: Tell<'_>) -> Result<Backup, Problem> {
         let status = self.cluster.status(&source.endpoint).await.map_err(|error| unreached(&error))?;
         let (folder, now, index) = (self.folder.clone(), clock::now(), status.raft_applied_index);
         let before = blocking(move || made(&folder).and_then(|()| kept(&folder, cluster))).await;

@@ -4,7 +4,7 @@ use futures::future::try_join;
 
 use super::{StreamCheck, StreamError};
 use runner_core::Problem;
-use runner_core::cluster::{ClusterError, Source, advice};
+use runner_core::cluster::{BackupSource, ClusterError, advice};
 use runner_core::ports::Tell;
 use runner_etcd::{EtcdCluster, Snapshot};
 
@@ -12,7 +12,7 @@ const BATCH_BYTES: usize = 2 << 20;
 
 /// A database whose first piece has arrived, so that its state is fixed.
 pub(crate) struct Transfer<'a> {
-    source: &'a Source,
+    source: &'a BackupSource,
     stream: Snapshot,
     check: StreamCheck,
     total_bytes: u64,
@@ -21,7 +21,7 @@ pub(crate) struct Transfer<'a> {
 }
 
 impl<'a> Transfer<'a> {
-    pub(crate) async fn begin(cluster: &EtcdCluster, source: &'a Source) -> Result<Self, Problem> {
+    pub(crate) async fn begin(cluster: &EtcdCluster, source: &'a BackupSource) -> Result<Self, Problem> {
         let stream = cluster.snapshot(&source.endpoint).await.map_err(|error| unreached(&error))?;
         let check = StreamCheck::default();
         let mut transfer = Self { source, stream, check, total_bytes: 0, has_ended: false, first_piece: Vec::new() };
@@ -65,7 +65,7 @@ impl<'a> Transfer<'a> {
     }
 }
 
-fn describe(source: &Source, error: StreamError) -> Problem {
+fn describe(source: &BackupSource, error: StreamError) -> Problem {
     Problem::new(format!("{}: {error}", source.name))
 }
 

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use super::StreamCheck;
 use super::receive::{Transfer, unreached};
 use super::source_watch::given_up;
-use runner_core::cluster::{AlarmKind, MemberStatus, Source};
+use runner_core::cluster::{AlarmKind, BackupSource, MemberStatus};
 use runner_core::lockable_file::LockableFile;
 use runner_core::ports::Tell;
 use runner_core::{Problem, human};
@@ -47,7 +47,7 @@ const FULL: u64 = 98;
 ///
 /// Fails if the file exists or cannot be written, if the database does not arrive completely, or if the source runs out of
 /// space meanwhile.
-pub async fn save(cluster: &EtcdCluster, source: &Source, file: &Path, tell: Tell<'_>) -> Result<u64, Problem> {
+pub async fn save(cluster: &EtcdCluster, source: &BackupSource, file: &Path, tell: Tell<'_>) -> Result<u64, Problem> {
     if file.exists() {
         return Err(Problem::new(format!("{} exists already", file.display())).hint("give another name"));
     }
@@ -95,7 +95,7 @@ pub fn is_whole(path: &Path) -> io::Result<bool> {
 }
 
 /// Fails if the source has run out of space since the copy began, or is about to.
-fn check_space(source: &Source, before: &MemberStatus, now: &MemberStatus, quota: Option<u64>) -> Result<(), Problem> {
+fn check_space(source: &BackupSource, before: &MemberStatus, now: &MemberStatus, quota: Option<u64>) -> Result<(), Problem> {
     let is_near_quota = quota.is_some_and(|quota| u128::from(now.db_size) * 100 >= u128::from(quota) * u128::from(FULL));
     let is_filling_up = nospace(now) || (is_near_quota && now.db_size > before.db_size);
     // If it was full already, nobody can write, and the database does not grow.
@@ -122,7 +122,7 @@ fn nospace(status: &MemberStatus) -> bool {
 /// Writes the whole database into a draft, and returns that with its length.
 async fn receive(
     cluster: &EtcdCluster,
-    source: &Source,
+    source: &BackupSource,
     file: &Path,
     tell: Tell<'_>,
     cannot: &(dyn Fn(io::Error) -> Problem + Sync),

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use runner_core::Problem;
-use runner_core::cluster::{MemberStatus, Source};
+use runner_core::cluster::{BackupSource, MemberStatus};
 use runner_etcd::EtcdCluster;
 
 use super::receive::unreached;
@@ -22,7 +22,7 @@ const SILENCES: usize = 2;
 /// must run beside the copy: a disk that hangs ends nothing by itself.
 pub(crate) async fn given_up(
     cluster: &EtcdCluster,
-    source: &Source,
+    source: &BackupSource,
     judge: impl Fn(MemberStatus, Option<u64>) -> Result<(), Problem>,
 ) -> Problem {
     let mut silent = 0;

@@ -16,7 +16,7 @@ use super::cpu::{CpuMeter, Metered};
 use super::engine::Engine;
 use super::limits::{Hit, Limits};
 use super::log::GuestLog;
-use super::record::{CallRecord, Exchange, Identity, Question, Recordable, Recorder};
+use super::record::{CallRecord, Exchange, PluginIdentity, Question, Recordable, Recorder};
 use super::redact::{Redact, Redactor};
 use super::requests::Permission;
 use super::state::{Ctx, Given, Subject};
@@ -46,7 +46,7 @@ pub(super) struct Callee {
     pub(super) wasi_random: Option<Vec<u8>>,
     pub(super) zones: Option<Arc<Zones>>,
     /// The plugin's identity, for the record.
-    pub(super) identity: Arc<Identity>,
+    pub(super) identity: Arc<PluginIdentity>,
     /// Records the plugin's calls, if set.
     pub(super) recorder: Option<Arc<dyn Recorder>>,
     /// The time that the plugin's calls see, or `None` for the current time.

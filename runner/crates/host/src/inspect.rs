@@ -24,7 +24,7 @@ use runner_core::event::{EventSink, NullSink};
 /// A component file: its roles, what it imports, and whether this runner would use it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Inspection {
+pub struct ComponentReport {
     /// The path of the file.
     pub path: PathBuf,
     /// The digest of its bytes, `sha256:…`.
@@ -66,7 +66,7 @@ pub struct Refusal {
     pub hints: Vec<Message>,
 }
 
-impl Inspection {
+impl ComponentReport {
     /// Adds what is granted to the component. A capability that it imports without a grant becomes a reason not to use
     /// it, unless it is optional.
     #[must_use]
@@ -96,7 +96,7 @@ impl Inspection {
 ///
 /// Fails if the file cannot be read or is not a component. A component that this runner would not use is described,
 /// with the reasons.
-pub fn inspect(path: impl AsRef<Path>, cache_dir: Option<&Path>) -> Result<Inspection, Problem> {
+pub fn inspect(path: impl AsRef<Path>, cache_dir: Option<&Path>) -> Result<ComponentReport, Problem> {
     let source = PluginSource { path: path.as_ref().to_owned(), name: None };
     let (engine, compiled) = load::compile_alone(&source, cache_dir)?;
     let internal = |e: String| LoadError::Internal(e).of(&source.name());
@@ -130,9 +130,9 @@ fn try_start(
     ended.unwrap_or_else(|_| Err("the thread that loads it panicked".to_owned()))
 }
 
-fn describe(path: PathBuf, compiled: Compiled, missing: Vec<String>, refusals: Vec<LoadError>) -> Inspection {
+fn describe(path: PathBuf, compiled: Compiled, missing: Vec<String>, refusals: Vec<LoadError>) -> ComponentReport {
     let Compiled { interface, digest, size, .. } = compiled;
-    Inspection {
+    ComponentReport {
         path,
         digest: digest_text(&digest),
         size: size as u64,
@@ -167,7 +167,7 @@ fn meaning(import: &str) -> &'static str {
     }
 }
 
-impl Inspection {
+impl ComponentReport {
     /// Returns the description as a JSON object.
     pub fn render_json(&self, renderer: &dyn Renderer) -> Value {
         let render = |refusal: &Refusal| json!({ "reason": refusal.reason, "hints": renderer.render_all(&refusal.hints) });
@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn it_reads_like_sentences() {
-        let description = Inspection {
+        let description = ComponentReport {
             path: "plugins/window.wasm".into(),
             digest: "sha256:00".into(),
             size: 41_984,

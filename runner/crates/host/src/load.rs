@@ -23,7 +23,7 @@ use super::judgement::EntryTerms;
 use super::link::{self, Linked};
 use super::load_error::LoadError;
 use super::loading::Loading;
-use super::record::{Identity, Question};
+use super::record::{PluginIdentity, Question};
 use super::redact::Redactor;
 use super::requests::Permission;
 use super::role::Role;
@@ -168,7 +168,7 @@ pub(super) async fn link_and_instantiate(
             redactor: Redactor::default(),
             wasi_random: compiled.interface.wasi.then(|| wasi::random(&compiled.digest)),
             zones: compiled.zones.clone(),
-            identity: Arc::new(Identity {
+            identity: Arc::new(PluginIdentity {
                 name: config.name.clone(),
                 path: config.path.clone(),
                 digest: source::digest_text(&compiled.digest),

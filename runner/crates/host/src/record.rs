@@ -86,7 +86,7 @@ pub struct Exchange {
 
 /// The identity of a plugin, and its configuration.
 #[derive(Clone, Debug)]
-pub struct Identity {
+pub struct PluginIdentity {
     /// Its name in the run.
     pub name: String,
     /// The component file.
@@ -107,7 +107,7 @@ pub struct Identity {
 #[derive(Clone, Debug)]
 pub struct CallRecord {
     /// The plugin that was asked.
-    pub plugin: Arc<Identity>,
+    pub plugin: Arc<PluginIdentity>,
     /// The question that it was asked.
     pub question: Question,
     /// The time that the plugin saw.
@@ -187,7 +187,12 @@ impl Question {
 
 impl CallRecord {
     /// Creates the record of a call that happens now and asked nothing, to test a [`Recorder`] with.
-    pub fn new(plugin: Arc<Identity>, question: Question, result: Result<Answered, PluginFault>, usage: Usage) -> Self {
+    pub fn new(
+        plugin: Arc<PluginIdentity>,
+        question: Question,
+        result: Result<Answered, PluginFault>,
+        usage: Usage,
+    ) -> Self {
         let (asked, wasi_clock, redactor) = (Vec::new(), Vec::new(), Redactor::default());
         Self {
             plugin,

@@ -1,6 +1,6 @@
 //! Reads the ClusterConfiguration that kubeadm keeps in the cluster.
 
-use runner_config::kubeadm::{ClusterDocument, Notice};
+use runner_config::kubeadm::{ClusterDocument, DocumentNotice};
 use runner_core::code::Code;
 use runner_core::terms::Outcome;
 use runner_core::{Failure, Finding};
@@ -17,7 +17,7 @@ const WITHOUT_API_HINT: &str = "to join without the ConfigMap, pass --kubernetes
 /// # Errors
 ///
 /// Fails if it cannot be read or used: the member would differ from the others.
-pub async fn read(api: &Api) -> Result<Option<(ClusterDocument, Vec<Notice>)>, Failure> {
+pub async fn read(api: &Api) -> Result<Option<(ClusterDocument, Vec<DocumentNotice>)>, Failure> {
     match cluster_configuration_with_retries(api).await {
         Ok(text) => parse(&text).map(Some),
         Err(ApiError::NotFound { .. }) => Ok(None),
@@ -43,7 +43,7 @@ pub async fn warn_if_unused(api: &Api) -> Option<Finding> {
     })
 }
 
-fn parse(text: &str) -> Result<(ClusterDocument, Vec<Notice>), Failure> {
+fn parse(text: &str) -> Result<(ClusterDocument, Vec<DocumentNotice>), Failure> {
     ClusterDocument::from_text(&format!("{CONFIG_MAP}, ClusterConfiguration"), text)
         .map_err(|diagnostic| Failure::bad_input(diagnostic).hint(WITHOUT_API_HINT))
 }

@@ -38,7 +38,7 @@ pub struct Api {
 }
 
 /// A change to an object.
-pub enum Change<T> {
+pub enum ObjectChange<T> {
     /// A JSON merge patch (RFC 7386): `null` removes a field, lists are replaced.
     Merge(T),
     /// Kubernetes' strategic merge patch: lists with a merge key are merged by it.
@@ -134,12 +134,12 @@ impl Api {
         &self,
         namespace: Option<&str>,
         name: &str,
-        change: Change<T>,
+        change: ObjectChange<T>,
     ) -> Result<K, ApiError> {
         let what = what::<K>(namespace, name);
         let patch = match change {
-            Change::Merge(fields) => Patch::Merge(serde_json::to_value(fields).unwrap_or_default()),
-            Change::Strategic(fields) => Patch::Strategic(serde_json::to_value(fields).unwrap_or_default()),
+            ObjectChange::Merge(fields) => Patch::Merge(serde_json::to_value(fields).unwrap_or_default()),
+            ObjectChange::Strategic(fields) => Patch::Strategic(serde_json::to_value(fields).unwrap_or_default()),
         };
         let request = Request::new(K::url_path(&(), namespace)).patch(name, &Default::default(), &patch);
         parsed(&self.ask(&what, request).await?, &what)

@@ -4,7 +4,7 @@
 //! join only if the run requires the node checks ([`KubernetesSettings::required`]), or takes the
 //! member's settings from kubeadm's ConfigMap.
 
-pub use api::{Api, Change, Kind};
+pub use api::{Api, Kind, ObjectChange};
 pub use cluster_info::ClusterInfo;
 pub use discovery::{ADVERTISE_CLIENT_URLS, EtcdPods, discover};
 pub use error::ApiError;

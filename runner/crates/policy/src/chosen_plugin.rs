@@ -13,7 +13,7 @@ use runner_host::{Builtin, Embedded, EntryTerms, Limits, PluginConfig, PluginSou
 use runner_supply::Resolved;
 use serde::{Deserialize, Serialize};
 
-use crate::distribution::Distribution;
+use crate::distribution::Edition;
 
 /// A plugin as the journal keeps it. For a secret it has only the source, never the value.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -94,7 +94,7 @@ impl ChosenPlugin {
 
     /// Returns the configuration that the plugin is loaded with. Fails if the plugin was built into the program that
     /// began the run, but is not built into this one.
-    pub fn config(&self, program: &Distribution) -> Result<PluginConfig, Failure> {
+    pub fn config(&self, program: &Edition) -> Result<PluginConfig, Failure> {
         let embedded = match &self.embedded {
             None => None,
             Some(name) => Some(self.inside(name, program)?),
@@ -121,14 +121,14 @@ impl ChosenPlugin {
     }
 
     /// Whether the plugin may judge a change of this kind, but only if that removes a working voter.
-    pub(crate) fn is_guard(&self, change: ChangeKind, program: &Distribution) -> bool {
+    pub(crate) fn is_guard(&self, change: ChangeKind, program: &Edition) -> bool {
         change == ChangeKind::Remove
             && self.resolve_triggers().guards_working_voters
             && self.has_role(Role::HealthCheck, program)
     }
 
     /// Whether the entry and the component's exports show that the plugin judges other changes, but not one of this kind.
-    pub(crate) fn is_skipped(&self, change: ChangeKind, program: &Distribution) -> bool {
+    pub(crate) fn is_skipped(&self, change: ChangeKind, program: &Edition) -> bool {
         if !self.triggers.is_asked_about(change) {
             return self.is_judge(program) && !self.is_guard(change, program);
         }
@@ -162,16 +162,16 @@ impl ChosenPlugin {
     }
 
     /// Whether the component exports this role. One that cannot be read may have it.
-    pub(crate) fn has_role(&self, role: Role, program: &Distribution) -> bool {
+    pub(crate) fn has_role(&self, role: Role, program: &Edition) -> bool {
         self.config(program).ok().and_then(|config| config.list_roles()).is_none_or(|roles| roles.contains(&role))
     }
 
     /// Whether the plugin may be able to refuse some change.
-    pub(crate) fn is_judge(&self, program: &Distribution) -> bool {
+    pub(crate) fn is_judge(&self, program: &Edition) -> bool {
         self.has_role(Role::HealthCheck, program) || self.has_role(Role::Promotion, program)
     }
 
-    fn inside(&self, name: &str, program: &Distribution) -> Result<Embedded, Failure> {
+    fn inside(&self, name: &str, program: &Edition) -> Result<Embedded, Failure> {
         let found = program.own_plugin(name).filter(|embedded| self.digest.as_ref().is_none_or(|d| *d == embedded.digest()));
         found.ok_or_else(|| {
             let digest = self.digest.as_deref().unwrap_or_default();

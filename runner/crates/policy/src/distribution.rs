@@ -4,7 +4,7 @@ use runner_host::Embedded;
 
 /// What `runner::Distribution` describes.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Distribution {
+pub struct Edition {
     name: &'static str,
     version: &'static str,
     profile: Option<&'static str>,
@@ -12,7 +12,7 @@ pub struct Distribution {
     replaceable: bool,
 }
 
-impl Distribution {
+impl Edition {
     pub fn new(name: &'static str, version: &'static str) -> Self {
         Self { name, version, profile: None, plugins: Vec::new(), replaceable: false }
     }

@@ -10,7 +10,7 @@ use runner_core::terms::Mode;
 use runner_host::Plugins;
 
 use crate::choice::{NodePolicy, PluginInput};
-use crate::distribution::Distribution;
+use crate::distribution::Edition;
 use crate::set::Layer;
 use crate::site::PluginSite;
 
@@ -24,12 +24,7 @@ pub(crate) struct LoadedLayer {
 
 impl LoadedLayer {
     /// Starts to load the plugins.
-    pub(crate) fn load(
-        layer: &Layer,
-        given: &PluginInput,
-        site: &PluginSite,
-        program: &Distribution,
-    ) -> Result<Self, Failure> {
+    pub(crate) fn load(layer: &Layer, given: &PluginInput, site: &PluginSite, program: &Edition) -> Result<Self, Failure> {
         let plugins = Plugins::load(layer.list_configs(program)?, site.prepare_loading(given));
         let entries = layer.list_entries();
         let plugins = plugins.with_entries(&entries, Arc::clone(&given.told));
@@ -51,7 +46,7 @@ impl LoadedLayer {
 
 impl NodePolicy {
     /// Loads the plugins on trial. Fails if one that has a say in a change of this kind cannot be used.
-    pub async fn try_loading(&self, change: ChangeKind, site: &PluginSite, program: &Distribution) -> Result<(), Failure> {
+    pub async fn try_loading(&self, change: ChangeKind, site: &PluginSite, program: &Edition) -> Result<(), Failure> {
         let loaded = LoadedLayer::load(&Layer::of_node(self), &self.input, site, program)?;
         loaded.require_usable(&Change::of_kind(change)).await
     }

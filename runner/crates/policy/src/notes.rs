@@ -8,12 +8,12 @@ use runner_core::terms::Severity;
 
 use crate::choice::NodePolicy;
 use crate::chosen_plugin::ChosenPlugin;
-use crate::distribution::Distribution;
+use crate::distribution::Edition;
 use crate::set::Layer;
 
 impl NodePolicy {
     /// Returns the notes about the profile and the policy, and where the command line overrides the policy.
-    pub fn list_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
+    pub fn list_notes(&self, change: ChangeKind, program: &Edition) -> Vec<Finding> {
         let mut notes = vec![match &self.title {
             Some(policy) => Finding::info(Code::Policy, format!("using the policy {policy}")),
             None if self.plugins.is_empty() => {
@@ -35,7 +35,7 @@ impl NodePolicy {
 
 impl Layer {
     /// Returns the notes about the cluster's policies.
-    pub(crate) fn list_stored_notes(&self, change: ChangeKind, program: &Distribution) -> Vec<Finding> {
+    pub(crate) fn list_stored_notes(&self, change: ChangeKind, program: &Edition) -> Vec<Finding> {
         let describe =
             |policy: &AppliedPolicy| Finding::info(Code::ClusterPolicy, format!("using the cluster's policy {}", policy.id));
         self.policies.iter().map(describe).chain(note_skipped(&self.plugins, change, program)).collect()
@@ -47,7 +47,7 @@ pub(crate) fn note_changed_files() -> Finding {
     Finding::warning(Code::PolicyChanged, message)
 }
 
-fn note_skipped(plugins: &[ChosenPlugin], change: ChangeKind, program: &Distribution) -> Vec<Finding> {
+fn note_skipped(plugins: &[ChosenPlugin], change: ChangeKind, program: &Edition) -> Vec<Finding> {
     plugins
         .iter()
         .filter(|plugin| plugin.is_skipped(change, program))

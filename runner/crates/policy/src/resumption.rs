@@ -11,7 +11,7 @@ use runner_host::{Builtin, digest_of};
 use crate::choice::NodePolicy;
 use crate::chosen_plugin::ChosenPlugin;
 use crate::defaults::Defaults;
-use crate::distribution::Distribution;
+use crate::distribution::Edition;
 use crate::policy_source::PolicySource;
 use crate::{builtins, large_settings};
 
@@ -29,7 +29,7 @@ impl NodePolicy {
     }
 
     /// Drops the plugins that are built into another program. An undo would only notify them, and must not depend on them.
-    pub fn drop_absent_plugins(&mut self, program: &Distribution, warn: impl Fn(&Message)) {
+    pub fn drop_absent_plugins(&mut self, program: &Edition, warn: impl Fn(&Message)) {
         self.plugins.retain(|plugin| match plugin.config(program) {
             Ok(_) => true,
             Err(failure) => {

@@ -19,7 +19,7 @@ use super::request::PolicyRequest;
 use super::signed::PolicySupply;
 use super::stored_set::{Renewal, StoredSet};
 use crate::defaults::Defaults;
-use crate::distribution::Distribution;
+use crate::distribution::Edition;
 
 /// Everything that a set is made from.
 #[derive(Clone, Debug)]
@@ -71,7 +71,7 @@ impl Layer {
     }
 
     /// Returns what the plugins are loaded with. Fails if a plugin is built into another program.
-    pub(crate) fn list_configs(&self, program: &Distribution) -> Result<Vec<PluginConfig>, Failure> {
+    pub(crate) fn list_configs(&self, program: &Edition) -> Result<Vec<PluginConfig>, Failure> {
         self.plugins.iter().map(|plugin| plugin.config(program)).collect()
     }
 

@@ -10,7 +10,7 @@ use runner_core::terms::Mode;
 use super::choice::add_plugins;
 use super::chosen_plugin::ChosenPlugin;
 use super::policy_source::PolicySource;
-use crate::distribution::Distribution;
+use crate::distribution::Edition;
 use crate::paths::is_same_file;
 
 /// The standing files that a command has read.
@@ -22,13 +22,7 @@ pub(super) struct Standing<'a> {
 
 impl<'a> Standing<'a> {
     /// Notes this policy if it is a standing one.
-    pub(super) fn add(
-        &mut self,
-        file: &'a PolicyFile,
-        plugins: &[ChosenPlugin],
-        source: &PolicySource,
-        program: &Distribution,
-    ) {
+    pub(super) fn add(&mut self, file: &'a PolicyFile, plugins: &[ChosenPlugin], source: &PolicySource, program: &Edition) {
         if source.list_standing().iter().any(|path| is_same_file(path, &file.path)) {
             let judges = plugins.iter().filter(|plugin| plugin.mode == Mode::Enforce && plugin.is_judge(program));
             self.files.push((file, judges.cloned().collect()));

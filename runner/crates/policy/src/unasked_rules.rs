@@ -4,17 +4,17 @@ use runner_core::policy::change::ChangeKind;
 use runner_host::{Description, Input, Role};
 
 use crate::chosen_plugin::ChosenPlugin;
-use crate::distribution::Distribution;
+use crate::distribution::Edition;
 
 impl ChosenPlugin {
     /// Whether the plugin judges at least some changes of this kind.
-    pub fn judges(&self, change: ChangeKind, description: &Description, program: &Distribution) -> bool {
+    pub fn judges(&self, change: ChangeKind, description: &Description, program: &Edition) -> bool {
         let can_guard = description.narrow(&self.resolve_triggers()).guards_working_voters;
         self.triggers.is_asked_about(change) || (can_guard && self.is_guard(change, program))
     }
 
     /// Returns a warning if the plugin seems to have a rule about removals that no removal will ask.
-    pub fn find_unasked_rule(&self, description: &Description, program: &Distribution) -> Option<String> {
+    pub fn find_unasked_rule(&self, description: &Description, program: &Edition) -> Option<String> {
         let name = &self.name;
         let has_rules = |role| self.has_role(role, program) && !description.is_idle(role);
         let has_checks = has_rules(Role::HealthCheck);

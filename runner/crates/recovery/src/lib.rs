@@ -16,7 +16,7 @@ pub use restored_policies::describe_restored_policies;
 pub use settling::settle;
 pub use snapshot::Snapshot;
 pub use stored_member::StoredMember;
-pub use workflow::{Host, abandon, roll_back, run};
+pub use workflow::{RecoveryHost, abandon, roll_back, run};
 
 mod advice;
 mod decision;

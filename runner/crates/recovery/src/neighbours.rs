@@ -7,7 +7,7 @@ use futures::future::{join, join_all};
 use runner_core::cluster::{Member, MemberList};
 use runner_core::code::Code;
 use runner_core::diagnosis::{
-    Command, Encounter, OriginsError, RecoveryClient, Relation, Survey, Verdict, Witness, decide, relate,
+    ClusterRelation, Command, Encounter, OriginsError, RecoveryClient, Relation, Survey, Witness, decide, relate,
 };
 use runner_core::message::Message;
 use runner_core::text::quote_for_shell;
@@ -59,7 +59,7 @@ impl StoredMember<'_> {
     }
 
     fn is_own(&self, witness: &Witness) -> bool {
-        decide(Command::Start { is_former_node: false }, &Encounter::new(&self.describe(), witness)) == Verdict::Own
+        decide(Command::Start { is_former_node: false }, &Encounter::new(&self.describe(), witness)) == ClusterRelation::Own
     }
 
     /// Asks the voters in this answer. A peer port's list may be outdated, so a quorum's list is taken if there is one.
@@ -91,23 +91,23 @@ impl StoredMember<'_> {
         let endpoint = choose_endpoint(list, other).map(String::as_str);
         let place = endpoint.unwrap_or(url);
         let (code, reason) = match (decide(self.describe_command(other), encounter), &encounter.theirs.error) {
-            (Verdict::Own, _) => return Ok(None),
-            (Verdict::Minority, _) => {
+            (ClusterRelation::Own, _) => return Ok(None),
+            (ClusterRelation::Minority, _) => {
                 let text = format!("the node of {label} runs a member of another cluster, which has no majority");
                 return Ok(Some(message!("{text}; start no more of that cluster's members, and run {}", runner!(Status))));
             }
-            (Verdict::Unconfirmed, _) => {
+            (ClusterRelation::Unconfirmed, _) => {
                 let text =
                     format!("{label} does not list {name}: either its list is outdated, or {name} is no member any more");
                 return Ok(Some(message!("{text}; run {} before you start another member", runner!(Status))));
             }
-            (Verdict::Refuse(Code::UpgradeNeeded), Some(OriginsError::Later(key))) => {
+            (ClusterRelation::Refuse(Code::UpgradeNeeded), Some(OriginsError::Later(key))) => {
                 let mut refusal = key.refuse();
                 refusal.message =
                     message!("{name} was not started: the cluster at {place} does not list this member, and {key}");
                 return Err(refusal);
             }
-            (Verdict::Refuse(code @ Code::ClusterWithoutMember), _) => {
+            (ClusterRelation::Refuse(code @ Code::ClusterWithoutMember), _) => {
                 return Err(self
                     .refuse(code, &format!("the cluster at {place} works without this member"))
                     .hint(message!("if this member was removed or replaced, clean this node with {}", runner!(Leave)))
@@ -116,10 +116,10 @@ impl StoredMember<'_> {
                         self.describe_next_step(list, endpoint, code)
                     )));
             }
-            (Verdict::Refuse(code @ Code::RecoveredWithoutMember), _) => {
+            (ClusterRelation::Refuse(code @ Code::RecoveredWithoutMember), _) => {
                 (code, format!("the cluster at {place} was recovered without this member"))
             }
-            (Verdict::Refuse(code @ Code::OldClusterRuns), _) => {
+            (ClusterRelation::Refuse(code @ Code::OldClusterRuns), _) => {
                 (code, format!("this node was recovered, but the old cluster runs again at {place}"))
             }
             _ => (

@@ -13,7 +13,7 @@ use crate::advice::suggest_own_database;
 use crate::decision::{Case, refuse_rival};
 use crate::node::StoredData;
 use crate::situation::{Inquiry, Situation};
-use crate::{Clues, Host, LocalMember, Recovery, RecoveryJournal, separation};
+use crate::{Clues, LocalMember, Recovery, RecoveryHost, RecoveryJournal, separation};
 use runner_core::{Failure, Problem, message, runner};
 
 /// One attempt to prepare a recovery's data.
@@ -24,7 +24,7 @@ pub(crate) struct Preparation<'a> {
     /// Limits the start of etcd.
     pub(crate) timeout: Duration,
     pub(crate) interrupt: &'a Interrupt,
-    pub(crate) host: &'a dyn Host,
+    pub(crate) host: &'a dyn RecoveryHost,
 }
 
 impl Preparation<'_> {

@@ -5,8 +5,8 @@ use futures::future::join_all;
 use runner_core::cluster::{Member, MemberList};
 use runner_core::code::Code;
 use runner_core::diagnosis::{
-    Command, Comparison, Encounter, Fact, Lineage, OldMembers, OriginsError, RecoveryClient, Relation, Verdict, decide,
-    relate, suggest_recovery_above,
+    ClusterRelation, Command, Comparison, Encounter, Fact, Lineage, OldMembers, OriginsError, RecoveryClient, Relation,
+    decide, relate, suggest_recovery_above,
 };
 use runner_core::message::Message;
 use runner_core::pipeline::RunPlan;
@@ -84,13 +84,13 @@ pub async fn check_superseded(
         let mut client_urls = encounter.list.members.iter().flat_map(|other| &other.client_urls);
         let has_known_endpoint = client_urls.any(|url| member.plan.endpoints.contains(url));
         let verdict = decide(Command::LeaveAfterRecovery { has_known_endpoint }, &encounter);
-        if let Verdict::Refuse(code) = verdict {
+        if let ClusterRelation::Refuse(code) = verdict {
             return Err(explain_refusal(code, endpoint, member, &encounter.theirs));
         }
 
         let Some(comparison) = compare(cluster, endpoint, member, &encounter.theirs).await else { continue };
         // A cluster keeps every acknowledged write of a member that it removes.
-        if verdict != Verdict::Own || comparison.has_more == Fact::Yes {
+        if verdict != ClusterRelation::Own || comparison.has_more == Fact::Yes {
             check_no_loss(member, &comparison, &encounter.theirs, verdict, ignores_newer)?;
             sides.get_or_insert(match comparison.has_more {
                 Fact::No => format!("the recovered cluster has all writes of {}", member.plan.name),
@@ -162,8 +162,8 @@ pub async fn check_not_dropped(
     let encounter = encounter.map_err(|error| Failure::cluster("cannot read the cluster", &error))?;
     let Some(comparison) = compare(cluster, endpoint, member, &encounter.theirs).await else { return Ok(None) };
     match (decide(Command::Leave, &encounter), comparison.has_more) {
-        (Verdict::Own, Fact::Unknown) => Ok(None),
-        (Verdict::Unconfirmed, Fact::Unknown) => Ok(Some(format!(
+        (ClusterRelation::Own, Fact::Unknown) => Ok(None),
+        (ClusterRelation::Unconfirmed, Fact::Unknown) => Ok(Some(format!(
             "not checked whether the cluster has all writes of {}: a removal loses none, but a recovery can; if the \
              cluster was recovered, keep this node's old data",
             member.plan.name
@@ -193,7 +193,7 @@ fn check_no_loss(
     member: &StoredMember<'_>,
     comparison: &Comparison,
     theirs: &Lineage,
-    verdict: Verdict,
+    verdict: ClusterRelation,
     ignores_newer: bool,
 ) -> Result<(), Failure> {
     if ignores_newer || comparison.has_more == Fact::No {
@@ -203,7 +203,7 @@ fn check_no_loss(
         return Err(key.refuse());
     }
     // A removal alone never parts two histories.
-    let has_parted = comparison.has_more == Fact::Yes || verdict == Verdict::Second;
+    let has_parted = comparison.has_more == Fact::Yes || verdict == ClusterRelation::Second;
     Err(refusals::refuse_loss(&member.plan.name, comparison, has_parted))
 }
 

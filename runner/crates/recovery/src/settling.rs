@@ -7,7 +7,7 @@ use runner_core::terms::Outcome;
 use runner_core::{Failure, etcdctl, message, runner};
 
 use crate::advice::name_alarm;
-use crate::{Host, LocalMember, Recovery, restored_policies};
+use crate::{LocalMember, Recovery, RecoveryHost, restored_policies};
 
 /// Removes what the old members have left behind, and writes the recovery's origin. Can be repeated.
 ///
@@ -16,7 +16,7 @@ use crate::{Host, LocalMember, Recovery, restored_policies};
 /// # Errors
 ///
 /// Fails if the member has applied no entry.
-pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn Host) -> Result<Option<Failure>, Failure> {
+pub async fn settle(local: &LocalMember, recovery: &Recovery, host: &dyn RecoveryHost) -> Result<Option<Failure>, Failure> {
     let (cluster, endpoint) = (&local.cluster, local.endpoint());
     let read_status =
         async || cluster.status(endpoint).await.map_err(|error| Failure::cluster("cannot read the member's status", &error));
@@ -66,7 +66,7 @@ async fn write_origin(
     local: &LocalMember,
     recovery: &Recovery,
     origin: &Origin,
-    host: &dyn Host,
+    host: &dyn RecoveryHost,
 ) -> Result<(), ClusterError> {
     let (cluster, endpoint) = (&*local.cluster, local.endpoint());
     let write_both = async {
@@ -117,7 +117,7 @@ fn explain_alarm(recovery: &Recovery, kind: AlarmKind) -> Failure {
 
 /// Removes the learners that etcd keeps when it is forced before 3.5.25 and 3.6.6 (etcd#20896).
 /// They may have entries that the new cluster lacks, and they block every join.
-async fn remove_former_learners(local: &LocalMember, recovery: &Recovery, host: &dyn Host) {
+async fn remove_former_learners(local: &LocalMember, recovery: &Recovery, host: &dyn RecoveryHost) {
     let listed = local.node.read_data().map(|data| data.members).unwrap_or_default();
     let is_former = |member: &&Member| recovery.former_members.iter().any(|former| former.id == member.id);
     for learner in listed.iter().filter(|member| member.learner).filter(is_former) {

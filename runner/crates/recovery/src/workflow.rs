@@ -19,7 +19,7 @@ use crate::situation::{Inquiry, Situation, Survivor};
 use crate::{Clues, LocalMember, Phase, Recovery, RecoveryJournal, Request, settle};
 
 /// What a recovery needs of the command that runs it.
-pub trait Host: Sync {
+pub trait RecoveryHost: Sync {
     /// Tells the operator that the next step begins.
     fn begin_step(&self, step: Step, text: &str);
 
@@ -42,7 +42,7 @@ pub async fn run(
     recovery: &mut Recovery,
     timeout: Duration,
     interrupt: &Interrupt,
-    host: &dyn Host,
+    host: &dyn RecoveryHost,
 ) -> Result<(), Failure> {
     reopen_unless_exchanged(local, journal, recovery)?;
     let is_checked = recovery.phase == Phase::Preparing;
@@ -87,7 +87,7 @@ pub async fn abandon(
     local: &LocalMember,
     journal: &RecoveryJournal,
     recovery: &mut Recovery,
-    host: &dyn Host,
+    host: &dyn RecoveryHost,
 ) -> Result<(), Failure> {
     reopen_unless_exchanged(local, journal, recovery)?;
     if recovery.phase == Phase::Preparing {
@@ -149,7 +149,7 @@ async fn exchange(
     local: &LocalMember,
     journal: &RecoveryJournal,
     recovery: &mut Recovery,
-    host: &dyn Host,
+    host: &dyn RecoveryHost,
 ) -> Result<Identity, Failure> {
     host.begin_step(Step::Exchange, "moving the old data aside, and the new data into its place");
     if local.node.has_staged_database() {
@@ -180,7 +180,7 @@ async fn start(
     identity: Identity,
     timeout: Duration,
     interrupt: &Interrupt,
-    host: &dyn Host,
+    host: &dyn RecoveryHost,
 ) -> Result<Option<Failure>, Failure> {
     host.begin_step(Step::Start, &format!("starting {}", local.plan.name));
     local.node.release_peer_ports().await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::human;
 use super::printer::Style;
-use runner_core::cluster::oracle::{Answer, Forecast, Tolerance};
+use runner_core::cluster::oracle::{Forecast, Prediction, Tolerance};
 use runner_core::event::{Event, EventKind, Progress};
 use runner_core::terms::{Severity, VerdictKind};
 
@@ -127,9 +127,9 @@ pub(super) fn waiting(reason: &str, left: Option<Duration>, style: Style) -> Str
 /// The oracle's answer about a change: `promote m4: etcd would allow this: …; fault tolerance: 1 now, 1 afterwards, 0 if …`.
 pub(super) fn forecast(forecast: &Forecast<String>, style: Style) -> String {
     let answer = match forecast.answer {
-        Answer::Accepted => "etcd would allow this".to_owned(),
-        Answer::Refused(_) => style.yellow("will be refused"),
-        Answer::Unanswered(_) => style.yellow("cannot be done now"),
+        Prediction::Accepted => "etcd would allow this".to_owned(),
+        Prediction::Refused(_) => style.yellow("will be refused"),
+        Prediction::Unanswered(_) => style.yellow("cannot be done now"),
     };
     let left = |left: Option<usize>, when: &str| match left {
         Some(left) => format!("{left} {when}"),

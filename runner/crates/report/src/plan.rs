@@ -24,11 +24,11 @@ pub fn json(forecasts: &[Forecast<String>]) -> Value {
 mod tests {
     use super::*;
     use runner_core::cluster::Reason;
-    use runner_core::cluster::oracle::{Answer, Tolerance};
+    use runner_core::cluster::oracle::{Prediction, Tolerance};
 
     const PLAIN: Style = Style::PLAIN;
 
-    fn forecast(answer: Answer, fix: Option<&str>, tolerance: Tolerance) -> Forecast<String> {
+    fn forecast(answer: Prediction, fix: Option<&str>, tolerance: Tolerance) -> Forecast<String> {
         let (change, why) = ("promote cp-4\u{1b}[2J".to_owned(), "3 of 4 voters are connected".to_owned());
         Forecast { change, answer, why, fix: fix.map(str::to_owned), tolerance }
     }
@@ -39,9 +39,9 @@ mod tests {
         let bad = Tolerance { now: Some(0), after: Some(0), newcomer_dead: None };
         let stopped = Tolerance { now: None, after: None, newcomer_dead: None };
         let forecasts = [
-            forecast(Answer::Accepted, None, good),
-            forecast(Answer::Refused(Reason::UnhealthyCluster), Some("bring cp-2 back"), bad),
-            forecast(Answer::Unanswered(Reason::NoLeader), None, stopped),
+            forecast(Prediction::Accepted, None, good),
+            forecast(Prediction::Refused(Reason::UnhealthyCluster), Some("bring cp-2 back"), bad),
+            forecast(Prediction::Unanswered(Reason::NoLeader), None, stopped),
         ];
         insta::assert_snapshot!(text(&forecasts, PLAIN), @"
         promote cp-4: etcd would allow this: 3 of 4 voters are connected; fault tolerance: 1 now, 1 afterwards, 0 if the new member fails

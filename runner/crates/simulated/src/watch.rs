@@ -14,7 +14,9 @@ use runner_core::ports::PolicyEngine;
 use runner_core::terms::Outcome;
 use runner_core::workflow::Workflow;
 use runner_core::{Failure, Problem};
-use runner_watch::{Connection, Host, Overload, Policy, Rehearsal, Run, Task, WatchEvent, WatchSettings, watch};
+use runner_watch::{
+    ClusterAccess, CurrentPolicy, Overload, PlannedRun, RepairOutlook, Task, WatchEvent, WatchHost, WatchSettings, watch,
+};
 use tokio::time::sleep;
 
 use crate::policy::{SimulatedPolicy, Verdicts};
@@ -47,7 +49,7 @@ impl WatchLog {
 
 struct SimulatedHost<'a> {
     world: tokio::sync::Mutex<&'a mut World>,
-    connection: Connection,
+    connection: ClusterAccess,
     nodes: Option<Arc<dyn NodeSource>>,
     file: &'a PolicyFile,
     /// The notifier for lost voters, and the one for alerts.
@@ -78,7 +80,7 @@ pub async fn watch_with_file(
 ) -> WatchLog {
     let endpoints = world.simulation.endpoints();
     let host = SimulatedHost {
-        connection: Connection {
+        connection: ClusterAccess {
             cluster: world.cluster(),
             records: world.simulation.cluster(),
             lock: world.simulation.lock("watcher", "watcher"),
@@ -109,14 +111,14 @@ pub async fn watch_with_file(
 }
 
 impl SimulatedHost<'_> {
-    fn read_policy(&self) -> Result<Policy<()>, Failure> {
+    fn read_policy(&self) -> Result<CurrentPolicy<()>, Failure> {
         let settings = self.file.lock().unwrap().clone()?;
         let own = vec![AppliedPolicy::new(PolicyId::new("file".to_owned(), format!("{settings:?}")), "policy.yaml".into())];
-        Ok(Policy { settings, own, stored: Vec::new(), unusable: Vec::new(), has_own_rules: false, rules: () })
+        Ok(CurrentPolicy { settings, own, stored: Vec::new(), unusable: Vec::new(), has_own_rules: false, rules: () })
     }
 }
 
-impl Host for SimulatedHost<'_> {
+impl WatchHost for SimulatedHost<'_> {
     type Rules = ();
 
     fn get_name(&self) -> Option<&str> {
@@ -147,7 +149,7 @@ impl Host for SimulatedHost<'_> {
         &WithoutFlags
     }
 
-    fn connect(&self) -> Result<Connection, Failure> {
+    fn connect(&self) -> Result<ClusterAccess, Failure> {
         Ok(self.connection.clone())
     }
 
@@ -160,7 +162,7 @@ impl Host for SimulatedHost<'_> {
         (): &(),
         _stored: &[StoredEntry],
         _is_forced: bool,
-    ) -> Result<Option<Policy<()>>, Failure> {
+    ) -> Result<Option<CurrentPolicy<()>>, Failure> {
         self.read_policy().map(Some)
     }
 
@@ -168,7 +170,7 @@ impl Host for SimulatedHost<'_> {
         self.limits
     }
 
-    async fn execute(&self, (): &(), run: Run) -> Result<Outcome, Failure> {
+    async fn execute(&self, (): &(), run: PlannedRun) -> Result<Outcome, Failure> {
         let mut world = self.world.lock().await;
         match run.task {
             Task::Promote(promotion, consent) => {
@@ -194,7 +196,7 @@ impl Host for SimulatedHost<'_> {
         Ok(SimulatedPolicy::start(if is_for_world { of_world } else { for_alerts }, None, self.limits.gate))
     }
 
-    async fn rehearse(&self, (): &(), _cluster: &dyn Cluster, _view: &View, _keys: &PolicyKeys) -> Rehearsal {
-        Rehearsal::default()
+    async fn rehearse(&self, (): &(), _cluster: &dyn Cluster, _view: &View, _keys: &PolicyKeys) -> RepairOutlook {
+        RepairOutlook::default()
     }
 }

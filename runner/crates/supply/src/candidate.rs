@@ -7,7 +7,7 @@ use super::signature::{Signature, SignedContent};
 use super::{Access, Digest, ProgressFn, PublicKey, Source, Store, SupplyError, detached, files, oci};
 use runner_core::Problem;
 use runner_core::human::bytes;
-use runner_host::{ComponentNames, Inspection};
+use runner_host::{ComponentNames, ComponentReport};
 
 /// How a plugin is fetched, and what it must be to become a candidate.
 #[derive(Debug, Default)]
@@ -32,7 +32,7 @@ pub struct Candidate {
     /// The entry that the lock will get.
     pub entry: Entry,
     /// What the plugin is, and what it asks for.
-    pub description: Inspection,
+    pub description: ComponentReport,
     pub(super) component: Vec<u8>,
     pub(super) signature: Option<Signature>,
 }
@@ -183,7 +183,7 @@ impl Fetched {
 }
 
 /// Describes a component. Fails if this runner cannot use it.
-fn inspect(name: &str, source: &str, component: &[u8], cache: Option<&Path>) -> Result<Inspection, SupplyError> {
+fn inspect(name: &str, source: &str, component: &[u8], cache: Option<&Path>) -> Result<ComponentReport, SupplyError> {
     let scratch = tempfile::tempdir().map_err(|e| internal(&e.to_string()))?;
     let file = scratch.path().join(format!("{name}.wasm"));
     std::fs::write(&file, component).map_err(|e| internal(&e.to_string()))?;

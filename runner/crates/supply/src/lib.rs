@@ -18,7 +18,7 @@ pub use policy_bundle::PolicyBundle;
 pub use reference::{Reference, Source};
 pub use resolve::{Resolved, may_be_name, resolve, resolve_file, select_pinned};
 pub use signed_policy::{PolicyComponent, PolicyDocument, SignedPolicy, UnverifiedPolicy};
-pub use store::{Change, Store};
+pub use store::{LockedStore, Store};
 
 mod bundle;
 mod candidate;

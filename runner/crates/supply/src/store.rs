@@ -19,7 +19,7 @@ pub struct Store {
 
 /// The right to change a store. No other process has it until this is dropped.
 #[derive(Debug)]
-pub struct Change<'a> {
+pub struct LockedStore<'a> {
     store: &'a Store,
     lock: Lock,
     _held: Held,
@@ -94,7 +94,7 @@ impl Store {
         }
     }
 
-    /// Writes a whole file. One that is named by its digest needs no [`Change`], because every writer has the same content.
+    /// Writes a whole file. One that is named by its digest needs no [`LockedStore`], because every writer has the same content.
     pub(super) fn write(&self, name: &str, bytes: &[u8]) -> Result<(), SupplyError> {
         self.folder.write(name, bytes).map_err(|e| unusable(self.path(), &e))
     }
@@ -122,10 +122,10 @@ impl Store {
     /// # Errors
     ///
     /// Another process is changing the store, or [`lock`](Self::lock) fails.
-    pub fn change(&self) -> Result<Change<'_>, SupplyError> {
+    pub fn change(&self) -> Result<LockedStore<'_>, SupplyError> {
         let held = self.folder.hold().map_err(|e| unusable(self.path(), &e))?;
         let held = held.ok_or_else(|| SupplyError::Busy(self.path().to_owned()))?;
-        Ok(Change { store: self, lock: self.lock()?, _held: held })
+        Ok(LockedStore { store: self, lock: self.lock()?, _held: held })
     }
 
     /// The signature kept for an entry, or `None` if the entry has no signer.
@@ -163,7 +163,7 @@ impl Store {
     }
 }
 
-impl Change<'_> {
+impl LockedStore<'_> {
     /// The accepted plugins as they are now.
     pub fn lock(&self) -> &Lock {
         &self.lock

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::observers::{self, Observer, Sighting, old_members};
 use crate::obstacle::Obstacle;
 use crate::policy::PolicyKeeper;
-use crate::{Connection, Host, Look, Policy, Run, Task, WatchEvent, WatchSettings, Watcher};
+use crate::{ClusterAccess, CurrentPolicy, Look, PlannedRun, Task, WatchEvent, WatchHost, WatchSettings, Watcher};
 
 /// How often the host connects anew. Connections outlive their certificates, and a new learner
 /// needs a new connection.
@@ -44,12 +44,12 @@ enum State {
     Wait(Instant),
 }
 
-struct Controller<'a, H: Host> {
+struct Controller<'a, H: WatchHost> {
     host: &'a H,
     observer: &'a Observer<'a>,
     stop: &'a Interrupt,
     sighting: Sender<Sighting>,
-    connection: Connection,
+    connection: ClusterAccess,
     connected_at: Instant,
     /// How long the connection is kept while the cluster cannot be read.
     unreachable_interval: Duration,
@@ -70,11 +70,11 @@ struct Controller<'a, H: Host> {
 /// # Errors
 ///
 /// Fails if a cluster with another id answers in the place of this one.
-pub async fn watch<H: Host>(
+pub async fn watch<H: WatchHost>(
     host: &H,
-    connection: Connection,
+    connection: ClusterAccess,
     endpoints: Vec<String>,
-    policy: Policy<H::Rules>,
+    policy: CurrentPolicy<H::Rules>,
     stop: &Interrupt,
 ) -> Result<(), Failure> {
     let sighting = Sender::new(Sighting::new(connection.clone(), endpoints.clone()));
@@ -116,7 +116,7 @@ pub async fn watch<H: Host>(
     }
 }
 
-impl<H: Host> Controller<'_, H> {
+impl<H: WatchHost> Controller<'_, H> {
     /// Does what the state says, and returns the next state. A signal ends a look or a wait at once. A run ends by itself.
     async fn step(&mut self, state: State) -> Result<State, Failure> {
         let stopped = &self.stop.undo;
@@ -138,7 +138,7 @@ impl<H: Host> Controller<'_, H> {
             self.settings = self.policy.get().settings.clone();
             self.apply_settings();
         }
-        let Connection { cluster, lock, .. } = &self.connection;
+        let ClusterAccess { cluster, lock, .. } = &self.connection;
         let look = self.watcher.observe(&**cluster, &**lock, &|text| self.observer.say(text)).await;
         let is_ready = !matches!(look, Look::Unreachable);
         self.host.report(WatchEvent::Ready(is_ready));
@@ -316,13 +316,13 @@ impl<H: Host> Controller<'_, H> {
         self.watcher.endpoints().to_vec()
     }
 
-    fn prepare_run(&self, plan: RunPlan, task: Task) -> Run {
+    fn prepare_run(&self, plan: RunPlan, task: Task) -> PlannedRun {
         let interrupt = Interrupt { undo: self.stop.undo.child_token(), leave: self.stop.leave.child_token() };
-        Run { plan, task, interrupt }
+        PlannedRun { plan, task, interrupt }
     }
 
     /// Executes the run. Meanwhile follows the policy, the Nodes' consent and the lost voters.
-    async fn execute(&mut self, run: Run) -> Outcome {
+    async fn execute(&mut self, run: PlannedRun) -> Outcome {
         self.host.report(WatchEvent::RunStarted);
         let (policy, policy_error) = (self.policy.get(), self.policy.get_error());
         let undo = run.interrupt.undo.clone();

@@ -19,7 +19,7 @@ use runner_core::{Failure, Problem, human};
 use crate::{ClusterHealth, Consent, OldMemberCount, Overload, Wanted};
 
 /// The program that runs the watcher of one cluster.
-pub trait Host: Sync {
+pub trait WatchHost: Sync {
     /// What the host needs in order to work under a policy.
     type Rules: Send + Sync;
 
@@ -36,7 +36,7 @@ pub trait Host: Sync {
     fn get_outside_renderer(&self) -> &dyn Renderer;
 
     /// Reads the certificates again, and creates a client.
-    fn connect(&self) -> Result<Connection, Failure>;
+    fn connect(&self) -> Result<ClusterAccess, Failure>;
 
     /// Returns the Nodes, or `None` without Kubernetes.
     fn open_nodes(&self) -> Option<Arc<dyn NodeSource>>;
@@ -47,13 +47,13 @@ pub trait Host: Sync {
         before: &Self::Rules,
         stored: &[StoredEntry],
         is_forced: bool,
-    ) -> impl Future<Output = Result<Option<Policy<Self::Rules>>, Failure>>;
+    ) -> impl Future<Output = Result<Option<CurrentPolicy<Self::Rules>>, Failure>>;
 
     /// Returns the limits of a run.
     fn get_limits(&self, rules: &Self::Rules) -> RunLimits;
 
     /// Executes a run, and shows how it went. Fails only if the run cannot start.
-    fn execute(&self, rules: &Self::Rules, run: Run) -> impl Future<Output = Result<Outcome, Failure>>;
+    fn execute(&self, rules: &Self::Rules, run: PlannedRun) -> impl Future<Output = Result<Outcome, Failure>>;
 
     /// Loads the notifiers that want news on this occasion.
     fn load_notifiers(&self, rules: &Self::Rules, occasion: Occasion) -> Result<Arc<dyn PolicyEngine>, Problem>;
@@ -65,12 +65,12 @@ pub trait Host: Sync {
         cluster: &dyn Cluster,
         view: &View,
         keys: &PolicyKeys,
-    ) -> impl Future<Output = Rehearsal>;
+    ) -> impl Future<Output = RepairOutlook>;
 }
 
 /// The client of a cluster.
 #[derive(Clone)]
-pub struct Connection {
+pub struct ClusterAccess {
     /// Makes the calls about members and policies.
     pub cluster: Arc<dyn Cluster>,
     /// Reads the records of recoveries.
@@ -82,7 +82,7 @@ pub struct Connection {
 }
 
 /// This node's policy and the cluster's, as they were last read.
-pub struct Policy<R> {
+pub struct CurrentPolicy<R> {
     /// What the policies and the arguments ask the watcher to do.
     pub settings: WatchSettings,
     /// The policies in this node's files.
@@ -109,7 +109,7 @@ pub struct WatchSettings {
 }
 
 /// A promotion or a removal that the watcher has decided on.
-pub struct Run {
+pub struct PlannedRun {
     /// Its plan.
     pub plan: RunPlan,
     /// What happens to the plan's member.
@@ -128,7 +128,7 @@ pub enum Task {
 
 /// What the policy says about the replacement of a dead voter.
 #[derive(Default)]
-pub struct Rehearsal {
+pub struct RepairOutlook {
     /// Whether each initiator could replace any one voter, as far as that is known.
     pub answers: Vec<(InitiatorKind, bool)>,
     /// A sentence for each refusal, and for each plugin that would be left out.
@@ -158,7 +158,7 @@ pub enum WatchEvent {
     UnrecordedChange(bool),
     /// Whether the policy cannot be used, or is not the one that the cluster requires.
     BlockedByPolicy(bool),
-    /// See [`Rehearsal::answers`].
+    /// See [`RepairOutlook::answers`].
     Repairs(Vec<(InitiatorKind, bool)>),
     /// A run starts.
     RunStarted,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use runner_core::cluster::Member;
 use runner_core::message::Message;
-use runner_core::pipeline::absent::Presence;
+use runner_core::pipeline::absent::SignOfLife;
 use runner_core::pipeline::{Absent, makes_way};
 use runner_core::terms::Outcome;
 use runner_core::{human, message, runner};
@@ -78,8 +78,8 @@ impl Watcher {
 
         match absent.presence(voter.id) {
             None => return Obstacle::Unconfirmed,
-            Some(Presence::Listens) => return Obstacle::PeerPortListens,
-            Some(Presence::Unknown) => return Obstacle::PeerPortsUnreachable,
+            Some(SignOfLife::Listens) => return Obstacle::PeerPortListens,
+            Some(SignOfLife::Unknown) => return Obstacle::PeerPortsUnreachable,
             Some(_) => {}
         }
         match &self.lost {

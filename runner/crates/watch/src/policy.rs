@@ -13,7 +13,7 @@ use tokio::sync::watch::{Receiver, Sender};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::observers::Observer;
-use crate::{Host, Policy, WatchEvent};
+use crate::{CurrentPolicy, WatchEvent, WatchHost};
 
 /// How often the policy's files are looked at, and the cluster's policies.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -32,7 +32,7 @@ const LIST_HINT: &str =
 
 /// The last policy that could be used, and the cluster's keys.
 pub(crate) struct Current<R> {
-    pub(crate) policy: Arc<Policy<R>>,
+    pub(crate) policy: Arc<CurrentPolicy<R>>,
     pub(crate) keys: Arc<PolicyKeys>,
     /// Why today's files cannot be used.
     pub(crate) error: Option<Failure>,
@@ -47,7 +47,7 @@ pub(crate) struct SharedPolicy<R> {
     pub(crate) unusable: Sender<Option<Problem>>,
 }
 
-pub(crate) struct PolicyKeeper<'a, H: Host> {
+pub(crate) struct PolicyKeeper<'a, H: WatchHost> {
     host: &'a H,
     observer: &'a Observer<'a>,
     current: Sender<Current<H::Rules>>,
@@ -61,8 +61,8 @@ pub(crate) struct PolicyKeeper<'a, H: Host> {
     forced_at: Instant,
 }
 
-impl<'a, H: Host> PolicyKeeper<'a, H> {
-    pub(crate) fn new(host: &'a H, observer: &'a Observer<'a>, policy: Policy<H::Rules>) -> Self {
+impl<'a, H: WatchHost> PolicyKeeper<'a, H> {
+    pub(crate) fn new(host: &'a H, observer: &'a Observer<'a>, policy: CurrentPolicy<H::Rules>) -> Self {
         let now = Instant::now();
         Self {
             host,
@@ -87,7 +87,7 @@ impl<'a, H: Host> PolicyKeeper<'a, H> {
     }
 
     /// Returns the last policy that could be used.
-    pub(crate) fn get(&self) -> Arc<Policy<H::Rules>> {
+    pub(crate) fn get(&self) -> Arc<CurrentPolicy<H::Rules>> {
         Arc::clone(&self.current.borrow().policy)
     }
 

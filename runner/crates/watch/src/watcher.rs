@@ -15,7 +15,7 @@ use runner_core::cluster::{
     Cluster, ClusterError, Member, MemberId, MemberList, MemberView, NodeSource, Reason, Result, Selector, View,
 };
 use runner_core::message::Message;
-use runner_core::pipeline::absent::Presence;
+use runner_core::pipeline::absent::SignOfLife;
 use runner_core::pipeline::{Absent, find_untested, makes_way, quiet};
 use runner_core::ports::JoinLock;
 use runner_core::{Problem, message, runner};
@@ -95,7 +95,7 @@ pub struct Watcher {
     /// What was last reported about the members that are left alone because of their Nodes.
     pub(crate) left_alone: BTreeMap<MemberId, Discriminant<LeftAlone>>,
     /// What was last reported about each voter.
-    presence: BTreeMap<MemberId, Presence>,
+    presence: BTreeMap<MemberId, SignOfLife>,
     /// The voters that are down, and whose Nodes protected them when they were last read.
     pub(crate) protected: BTreeSet<MemberId>,
     /// Whether a voter has been down for too long, whatever its Node says. It then matters when a learner comes up.
@@ -245,7 +245,7 @@ impl Watcher {
         self.presence.retain(|id, _| self.list.get(*id).is_some());
         for voter in voters {
             if let Some(now) = absent.presence(voter.id)
-                && self.presence.insert(voter.id, now).unwrap_or(Presence::Answers) != now
+                && self.presence.insert(voter.id, now).unwrap_or(SignOfLife::Answers) != now
             {
                 tell(message!("{} {}", voter.label(), absent.describe(now)));
             }

@@ -9,7 +9,7 @@ use std::net::IpAddr;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use runner_config::kubeadm::Discovery;
 use runner_core::Failure;
-use runner_kubeadm::driver::Secrets;
+use runner_kubeadm::driver::JoinSecrets;
 use runner_node::request::join::JoinRequest;
 
 const HELP_HEADING: &str = "Arguments of `kubeadm join`";
@@ -99,8 +99,8 @@ fn all_flags() -> impl Iterator<Item = Flag> {
 
 impl JoinLine {
     /// Returns the tokens and the key. Refuses malformed ones.
-    pub(crate) fn read_secrets(&self) -> Result<Secrets, Failure> {
-        let mut secrets = Secrets::default();
+    pub(crate) fn read_secrets(&self) -> Result<JoinSecrets, Failure> {
+        let mut secrets = JoinSecrets::default();
         // For kubeadm, an empty value is the same as none.
         for (name, kind, value) in self.flags.iter().filter(|(.., value)| !value.is_empty()) {
             match kind {

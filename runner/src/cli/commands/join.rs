@@ -2,7 +2,7 @@
 
 use runner_core::Failure;
 use runner_core::terms::Outcome;
-use runner_core::workflow::Role;
+use runner_core::workflow::JoinRole;
 use runner_launch::MemberExit;
 use runner_node::member::launcher::ChosenLauncher;
 use runner_node::member::process::supervise;
@@ -36,7 +36,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     request.warn_if_insecure(context);
     let mut prepared = request.prepare(!args.dry_run, &context.defaults, context).await?;
     if args.standby {
-        prepared.join.role = Role::Standby;
+        prepared.join.role = JoinRole::Standby;
     }
     if args.dry_run {
         return Ok(prepared.dry_run(context).await?.into());

@@ -7,7 +7,7 @@ use runner_config::kubeadm::{Discovery, Documents, NodeFile, NodeKind};
 use runner_core::Failure;
 use runner_core::terms::{LauncherKind, Outcome};
 use runner_core::url::host;
-use runner_kubeadm::driver::{NEWEST, Plan, PlanInput, Program, Secrets};
+use runner_kubeadm::driver::{JoinSecrets, KubeadmProgram, NEWEST, Plan, PlanInput};
 use runner_node::request::join::JoinRequest;
 use runner_node::request::kubeadm::no_documents;
 use runner_node::workflows::kubeadm_join;
@@ -50,7 +50,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     })
 }
 
-async fn join_node(args: &Args, secrets: &Secrets, context: &Context) -> CommandResult {
+async fn join_node(args: &Args, secrets: &JoinSecrets, context: &Context) -> CommandResult {
     let mut join = JoinRequest { is_for_kubeadm: true, ..args.join.to_request()? };
     args.line.check(join.kubeadm.config.is_some())?;
     context.renderer.defer_to(Installer::Kubeadm);
@@ -58,7 +58,7 @@ async fn join_node(args: &Args, secrets: &Secrets, context: &Context) -> Command
     // Before kubeadm changes the node, and before the arguments are shown.
     join.cluster.trust.check_user()?;
     let (documents, discovery) = read_documents(&args.line, &join)?;
-    let program = Program::inspect(&args.kubeadm).await?;
+    let program = KubeadmProgram::inspect(&args.kubeadm).await?;
     if program.is_untested() {
         context.print_warning(format!(
             "kubeadm {} is not tested with this runner; it reports the same phases as 1.{NEWEST}",

@@ -2,7 +2,7 @@
 
 use runner_core::Failure;
 use runner_core::cluster::View;
-use runner_core::cluster::oracle::{Change, Forecast, Link, NEWCOMER, Situation};
+use runner_core::cluster::oracle::{Forecast, Link, MemberChange, NEWCOMER, Situation};
 use runner_core::diagnosis::{Links, find_out_of_reach};
 use runner_core::pipeline::find_member;
 use runner_core::terms::Outcome;
@@ -86,19 +86,19 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
 
 impl Args {
     /// Returns the changes to forecast, in the safe order: removals, promotions, then the join.
-    fn changes(&self, view: &View) -> Result<Vec<Change>, Failure> {
-        let removes = self.remove.iter().map(|who| find_member(view, who).map(|m| Change::Remove(m.member.id)));
-        let promotes = self.promote.iter().map(|who| find_member(view, who).map(|m| Change::Promote(m.member.id)));
+    fn changes(&self, view: &View) -> Result<Vec<MemberChange>, Failure> {
+        let removes = self.remove.iter().map(|who| find_member(view, who).map(|m| MemberChange::Remove(m.member.id)));
+        let promotes = self.promote.iter().map(|who| find_member(view, who).map(|m| MemberChange::Promote(m.member.id)));
         let mut changes = removes.chain(promotes).collect::<Result<Vec<_>, _>>()?;
         if self.join || changes.is_empty() {
-            changes.extend([Change::AddLearner(self.peer_url.clone()), Change::Promote(NEWCOMER)]);
+            changes.extend([MemberChange::AddLearner(self.peer_url.clone()), MemberChange::Promote(NEWCOMER)]);
         }
         Ok(changes)
     }
 }
 
 /// Forecasts each change in the situation that the previous one leaves. Stops after a refusal.
-fn forecasts(mut situation: Situation, links: &Links, changes: &[Change]) -> Vec<Forecast> {
+fn forecasts(mut situation: Situation, links: &Links, changes: &[MemberChange]) -> Vec<Forecast> {
     let mut told = Vec::new();
     for change in changes {
         let forecast = links.forecast(&situation, change);

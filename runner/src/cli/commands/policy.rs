@@ -20,7 +20,7 @@ use runner_host::{Description, Loading, Plugins, Role};
 use runner_node::workflows::policy_edit::PolicyEditor;
 use runner_policy::chosen_plugin::ChosenPlugin;
 use runner_policy::defaults::Defaults;
-use runner_policy::distribution::Distribution;
+use runner_policy::distribution::Edition;
 use runner_policy::paths::absolute;
 use runner_policy::profile_rules;
 use runner_policy::profile_rules::{Mandatory, ReadPolicy};
@@ -293,7 +293,7 @@ impl CheckedPlugin {
         description: &Description,
         events: &[Event],
         provider: &OfflineProvider,
-        program: &Distribution,
+        program: &Edition,
     ) -> Self {
         let loaded = events.iter().find_map(|event| match &event.kind {
             EventKind::PluginLoaded { plugin: name, roles, digest, notes } if *name == plugin.name => {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use runner_core::Failure;
 use runner_node::state::StateDir;
-use runner_report::history::{History, Run};
+use runner_report::history::{History, PastRun};
 use runner_report::human;
 
 use crate::cli::args::state::StateArgs;
@@ -40,7 +40,7 @@ pub(crate) fn read_history(folder: &StateDir, context: &Context) -> Result<Histo
     Ok(history)
 }
 
-fn format_row(run: &Run) -> [String; 6] {
+fn format_row(run: &PastRun) -> [String; 6] {
     [
         run.run.clone(),
         run.started.map_or_else(|| "-".to_owned(), |time| format!("{time:.0}")),

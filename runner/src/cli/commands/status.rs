@@ -6,7 +6,7 @@ use runner_core::message::Message;
 use runner_core::terms::Severity;
 use runner_core::{message, runner};
 use runner_node::member::seal::describe_seals;
-use runner_node::state::unfinished::{Run, find_unfinished};
+use runner_node::state::unfinished::{UnfinishedRun, find_unfinished};
 
 use self::reading::Reading;
 
@@ -103,7 +103,7 @@ pub(crate) async fn run(args: Args, context: &Context) -> CommandResult {
     }
 }
 
-fn describe_run(Run { member, run, is_recovery, .. }: &Run) -> Message {
+fn describe_run(UnfinishedRun { member, run, is_recovery, .. }: &UnfinishedRun) -> Message {
     match is_recovery {
         true => {
             message!(

@@ -32,14 +32,14 @@ pub(crate) fn with_defaults(command: Command, defaults: &Defaults) -> Command {
 }
 
 /// A flag, the default that its help shows, and the default to show instead.
-type Change = (&'static str, String, String);
+type ShownDefault = (&'static str, String, String);
 
-fn changed(from: &Defaults, to: &Defaults) -> Vec<Change> {
+fn changed(from: &Defaults, to: &Defaults) -> Vec<ShownDefault> {
     let both = texts(from).into_iter().zip(texts(to));
     both.filter(|(a, b)| a != b).map(|((flag, before), (_, after))| (flag, before, after)).collect()
 }
 
-fn say(command: Command, changes: &[Change]) -> Command {
+fn say(command: Command, changes: &[ShownDefault]) -> Command {
     let changes = changes.to_vec();
     let inner = changes.clone();
     let own = command.mut_args(move |arg| {

@@ -8,7 +8,7 @@ use clap::{ArgMatches, Command};
 use runner_config::profile::ProfileFile;
 use runner_core::{Failure, message, runner};
 use runner_policy::defaults::Defaults;
-use runner_policy::distribution::Distribution;
+use runner_policy::distribution::Edition;
 use runner_policy::paths::absolute;
 
 /// The profile that applies to the whole machine.
@@ -18,7 +18,7 @@ pub(crate) const MACHINE_PROFILE: &str = "/etc/runner/profile.toml";
 pub(crate) const DEMO_VARIABLE: &str = "RUNNER_IN_DEMO";
 
 /// Returns the built-in defaults with the active profile applied. `named` is the value of `--profile`.
-pub(crate) fn defaults(distribution: &Distribution, named: Option<PathBuf>) -> Result<Defaults, Failure> {
+pub(crate) fn defaults(distribution: &Edition, named: Option<PathBuf>) -> Result<Defaults, Failure> {
     let profile = in_force(distribution, named, Path::new(MACHINE_PROFILE))?;
     let mut defaults = Defaults { distribution: distribution.clone(), ..Defaults::built_in() };
     if let Some(profile) = profile {
@@ -32,7 +32,7 @@ pub(crate) fn defaults(distribution: &Distribution, named: Option<PathBuf>) -> R
 
 /// Returns the active profile: the named one, else the program's own, else the machine's. `None` if there is no
 /// profile.
-fn in_force(distribution: &Distribution, named: Option<PathBuf>, machine: &Path) -> Result<Option<ProfileFile>, Failure> {
+fn in_force(distribution: &Edition, named: Option<PathBuf>, machine: &Path) -> Result<Option<ProfileFile>, Failure> {
     match (named, distribution.own_profile()) {
         (Some(named), Some(_)) if !distribution.may_replace_profile() => {
             let text = format!(
@@ -154,9 +154,9 @@ mod tests {
             path
         };
         let (named, machine) = (write("named"), write("machine"));
-        let bare = Distribution::new("acme-join", "1.2");
+        let bare = Edition::new("acme-join", "1.2");
         let own = bare.clone().profile("apiVersion = \"runner.dev/v1alpha1\"\nname = \"own\"\n");
-        let name = |d: &Distribution, given: Option<&Path>, machine: &Path| {
+        let name = |d: &Edition, given: Option<&Path>, machine: &Path| {
             in_force(d, given.map(Path::to_owned), machine)
                 .map(|p| p.map(|p| p.profile.name.0))
                 .map_err(|f| f.problem.message)

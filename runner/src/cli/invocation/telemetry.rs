@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use clap::{Arg, ArgMatches, Command, value_parser};
 use runner_core::event::EventSink;
-use runner_policy::distribution::Distribution;
+use runner_policy::distribution::Edition;
 use runner_report::Printer;
 use runner_telemetry::{FinishedCommand, Textfile, Traces, WatchMetrics};
 
@@ -76,14 +76,14 @@ impl Telemetry {
     }
 
     /// Starts the export of spans if it is wanted and has not started yet.
-    pub(crate) fn start_traces(&self, program: &Distribution, printer: Printer) -> Option<&Traces> {
+    pub(crate) fn start_traces(&self, program: &Edition, printer: Printer) -> Option<&Traces> {
         let printer = Printer { cluster: None, ..printer };
         let warn = Arc::new(move |text: &str| printer.print_warning(text));
         self.traces.get_or_init(|| Traces::from_environment(program.name(), program.version(), warn)).as_ref()
     }
 
     /// Returns the readers that measure one run.
-    pub(crate) fn create_sinks(&self, program: &Distribution, printer: Printer) -> impl Iterator<Item = Arc<dyn EventSink>> {
+    pub(crate) fn create_sinks(&self, program: &Edition, printer: Printer) -> impl Iterator<Item = Arc<dyn EventSink>> {
         let sinks = [
             self.textfile.as_ref().map(|textfile| textfile.file.create_sink()),
             self.watch.as_ref().map(|metrics| metrics.create_sink()),

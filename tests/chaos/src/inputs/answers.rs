@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
-use runner_core::cluster::oracle::{Change, Forecast, Situation};
+use runner_core::cluster::oracle::{Forecast, MemberChange, Situation};
 use runner_core::cluster::{Cluster, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Result, View};
 use runner_core::pipeline::Operation;
 use runner_simulated::Faults;
@@ -77,9 +77,10 @@ fn over_lies(seed: u64) -> (u64, std::result::Result<Option<bool>, String>) {
 /// Asserts that all predictions from a view come to an end.
 fn foretold(view: &View) {
     let situation = Situation::of(view);
-    let mut changes = vec![Change::AddLearner(vec!["https://new:2380".to_owned()]), Change::AddVoter(vec![String::new()])];
+    let mut changes =
+        vec![MemberChange::AddLearner(vec!["https://new:2380".to_owned()]), MemberChange::AddVoter(vec![String::new()])];
     let ids: Vec<MemberId> = view.list().members.iter().map(|m| m.id).take(20).collect();
-    changes.extend(ids.iter().flat_map(|id| [Change::Promote(*id), Change::Remove(*id)]));
+    changes.extend(ids.iter().flat_map(|id| [MemberChange::Promote(*id), MemberChange::Remove(*id)]));
     for change in &changes {
         let forecast = Forecast::of(&situation, change);
         assert!(!forecast.why.is_empty());

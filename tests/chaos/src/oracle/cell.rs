@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use runner_core::cluster::oracle::{Answer, Change, Forecast, Link, Situation};
+use runner_core::cluster::oracle::{Forecast, Link, MemberChange, Prediction, Situation};
 use runner_core::cluster::{Cluster, ClusterError, MemberId, Reason, View, quorum};
 use runner_etcd::EtcdCluster;
 use runner_harness::{EtcdBinary, RealCluster, RealMember, Tls, eventually, free_port};
@@ -51,7 +51,7 @@ pub enum Last {
 /// A question, with the oracle's prediction and etcd's answer.
 #[derive(Debug)]
 pub struct Question {
-    change: Change,
+    change: MemberChange,
     asked: &'static str,
     voters: usize,
     dead: usize,
@@ -68,20 +68,20 @@ impl Question {
     /// Returns the kind of change, for statistics.
     pub fn kind(&self) -> &'static str {
         match self.change {
-            Change::AddLearner(_) => "add a learner",
-            Change::AddVoter(_) => "add a voter",
-            Change::Promote(_) => "promote",
-            Change::Remove(_) => "remove",
+            MemberChange::AddLearner(_) => "add a learner",
+            MemberChange::AddVoter(_) => "add a voter",
+            MemberChange::Promote(_) => "promote",
+            MemberChange::Remove(_) => "remove",
         }
     }
 
     /// Fails with a description if the prediction is not what etcd answered.
     pub fn agree(&self, cell: &Cell) -> Result<(), String> {
         let agree = match (self.said.answer, self.answered) {
-            (Answer::Accepted, Ok(())) => true,
-            (Answer::Refused(said), Err(answered)) => said == answered,
+            (Prediction::Accepted, Ok(())) => true,
+            (Prediction::Refused(said), Err(answered)) => said == answered,
             // The oracle does not predict in which words etcd or the adapter reports a timeout.
-            (Answer::Unanswered(_), Err(answered)) => {
+            (Prediction::Unanswered(_), Err(answered)) => {
                 matches!(answered, Reason::RequestTimedOut | Reason::NoLeader | Reason::DeadlineExceeded)
             }
             _ => false,
@@ -135,9 +135,9 @@ impl Cell {
             trial.harmless(learner.is_none()).await;
         }
         let last = match self.last {
-            Last::Promote => Change::Promote(learner.as_ref().map(|(id, _)| *id).expect("it was made")),
-            Last::RemoveLiving => Change::Remove(trial.ids[trial.follower().await]),
-            Last::RemoveDead => Change::Remove(trial.ids[trial.dead[0]]),
+            Last::Promote => MemberChange::Promote(learner.as_ref().map(|(id, _)| *id).expect("it was made")),
+            Last::RemoveLiving => MemberChange::Remove(trial.ids[trial.follower().await]),
+            Last::RemoveDead => MemberChange::Remove(trial.ids[trial.dead[0]]),
         };
         trial.put(last, true).await;
         // With one more dead voter the quorum is lost, and nothing can be changed any more.
@@ -200,25 +200,25 @@ impl Trial {
         let url = || vec![format!("http://127.0.0.1:{}", free_port())];
         let used = vec![self.cluster.members[0].peer_url.clone()];
         for leads in [true, false] {
-            self.ask_if_refused(Change::AddLearner(used.clone()), leads).await;
-            self.ask_if_refused(Change::AddLearner(vec!["10.0.0.1".to_owned()]), leads).await;
-            self.ask_if_refused(Change::AddVoter(url()), leads).await;
-            self.ask_if_refused(Change::Promote(MemberId(0xdead)), leads).await;
+            self.ask_if_refused(MemberChange::AddLearner(used.clone()), leads).await;
+            self.ask_if_refused(MemberChange::AddLearner(vec!["10.0.0.1".to_owned()]), leads).await;
+            self.ask_if_refused(MemberChange::AddVoter(url()), leads).await;
+            self.ask_if_refused(MemberChange::Promote(MemberId(0xdead)), leads).await;
             let voter = self.ids[self.follower().await];
-            self.ask_if_refused(Change::Promote(voter), leads).await;
-            self.ask_if_refused(Change::Remove(MemberId(0xdead)), leads).await;
-            self.ask_if_refused(Change::Remove(voter), leads).await;
+            self.ask_if_refused(MemberChange::Promote(voter), leads).await;
+            self.ask_if_refused(MemberChange::Remove(MemberId(0xdead)), leads).await;
+            self.ask_if_refused(MemberChange::Remove(voter), leads).await;
             if !place_free {
-                self.ask_if_refused(Change::AddLearner(url()), leads).await;
+                self.ask_if_refused(MemberChange::AddLearner(url()), leads).await;
                 continue;
             }
             let urls = url();
-            if self.put(Change::AddLearner(urls.clone()), leads).await {
+            if self.put(MemberChange::AddLearner(urls.clone()), leads).await {
                 let list = self.etcd.member_list(&self.leader_url().await).await.expect("a quorum");
                 let id = list.by_peer_urls(&urls).expect("it was added").id;
-                self.ask_if_refused(Change::AddLearner(url()), leads).await;
-                self.ask_if_refused(Change::Promote(id), leads).await;
-                assert!(self.put(Change::Remove(id), leads).await, "a learner can always go");
+                self.ask_if_refused(MemberChange::AddLearner(url()), leads).await;
+                self.ask_if_refused(MemberChange::Promote(id), leads).await;
+                assert!(self.put(MemberChange::Remove(id), leads).await, "a learner can always go");
             }
         }
     }
@@ -228,8 +228,8 @@ impl Trial {
         let mut situation = self.situation(true).await;
         let asked = situation.asked;
         situation.members.iter_mut().filter(|m| Some(m.member.id) != asked).for_each(|m| m.link = Link::Fresh);
-        let change = Change::AddLearner(vec![format!("http://127.0.0.1:{}", free_port())]);
-        if matches!(Forecast::of(&situation, &change).answer, Answer::Refused(_)) {
+        let change = MemberChange::AddLearner(vec![format!("http://127.0.0.1:{}", free_port())]);
+        if matches!(Forecast::of(&situation, &change).answer, Prediction::Refused(_)) {
             let answered = self.request(&self.leader_url().await, &change).await;
             if answered.is_ok() && began.elapsed() >= HEALTH_INTERVAL {
                 // The machine was too slow for this question: the voters were no longer fresh.
@@ -260,24 +260,24 @@ impl Trial {
         let Some(living) = (0..self.ids.len()).find(|n| !self.dead.contains(n)) else { return };
         let situation = Situation { asked: Some(self.ids[living]), leader: None, ..before.without(&dead) };
         let url = self.cluster.members[living].client_url.clone();
-        let add = Change::AddLearner(vec![format!("http://127.0.0.1:{}", free_port())]);
-        for change in [add, Change::Promote(MemberId(0xdead)), Change::Remove(dead[0])] {
+        let add = MemberChange::AddLearner(vec![format!("http://127.0.0.1:{}", free_port())]);
+        for change in [add, MemberChange::Promote(MemberId(0xdead)), MemberChange::Remove(dead[0])] {
             let answered = self.request(&url, &change).await;
             self.note("member without a leader", &situation, change, answered);
         }
     }
 
     /// Asks only if the oracle predicts a refusal, because an accepted change would alter the cluster.
-    async fn ask_if_refused(&mut self, change: Change, leads: bool) {
+    async fn ask_if_refused(&mut self, change: MemberChange, leads: bool) {
         let situation = self.situation(leads).await;
         let answer = Forecast::of(&situation, &change).answer;
-        if matches!(answer, Answer::Refused(_)) {
+        if matches!(answer, Prediction::Refused(_)) {
             self.put(change, leads).await;
         }
     }
 
     /// Asks the leader or another voter. Returns whether the change was accepted.
-    async fn put(&mut self, change: Change, leads: bool) -> bool {
+    async fn put(&mut self, change: MemberChange, leads: bool) -> bool {
         let situation = self.situation(leads).await;
         let asked = situation.asked.expect("there is a leader");
         let place = self.ids.iter().position(|id| *id == asked).expect("it is of the cluster");
@@ -289,7 +289,13 @@ impl Trial {
         accepted
     }
 
-    fn note(&mut self, asked: &'static str, situation: &Situation, change: Change, answered: Result<(), ClusterError>) {
+    fn note(
+        &mut self,
+        asked: &'static str,
+        situation: &Situation,
+        change: MemberChange,
+        answered: Result<(), ClusterError>,
+    ) {
         let voters = situation.members.iter().filter(|m| m.member.voter()).count();
         let said = Forecast::of(situation, &change);
         let answered = answered.map_err(|e| e.reason);
@@ -310,12 +316,12 @@ impl Trial {
         situation
     }
 
-    async fn request(&self, url: &str, change: &Change) -> Result<(), ClusterError> {
+    async fn request(&self, url: &str, change: &MemberChange) -> Result<(), ClusterError> {
         match change {
-            Change::AddLearner(urls) => self.etcd.add_learner(url, urls).await.map(drop),
-            Change::AddVoter(urls) => add_voter(url, urls).await,
-            Change::Promote(id) => self.etcd.promote(url, *id).await,
-            Change::Remove(id) => self.etcd.remove(url, *id).await,
+            MemberChange::AddLearner(urls) => self.etcd.add_learner(url, urls).await.map(drop),
+            MemberChange::AddVoter(urls) => add_voter(url, urls).await,
+            MemberChange::Promote(id) => self.etcd.promote(url, *id).await,
+            MemberChange::Remove(id) => self.etcd.remove(url, *id).await,
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use runner_core::cluster::{MemberId, Source};
+use runner_core::cluster::{BackupSource, MemberId};
 use runner_core::message::testing::Plain as _;
 use runner_etcd::EtcdCluster;
 use runner_harness::{RealCluster, Tls, of_minor};
@@ -18,7 +18,7 @@ async fn a_new_alarm_ends_the_copy_and_an_old_one_does_not() {
     cluster.fill(30).await;
     let status = cluster.client().await.status().await.expect("it answers");
     let id = MemberId(status.header().expect("a header").member_id());
-    let source = Source { id, name: "m1".to_owned(), endpoint: cluster.endpoints().remove(0), db_size: 0 };
+    let source = BackupSource { id, name: "m1".to_owned(), endpoint: cluster.endpoints().remove(0), db_size: 0 };
     let client = EtcdCluster::new(None).expect("a client");
     let file = cluster.scratch.join("saved.db");
 

@@ -10,7 +10,7 @@ use super::environment;
 use super::keys::{self, Argument, Arguments};
 use super::merged_args::{self, MergedUrls};
 use super::quantities::San;
-use super::reader::{Notice, Reader};
+use super::reader::{DocumentNotice, Reader};
 use super::version::{DocumentVersion, KubernetesVersion};
 use crate::document::{Diagnostic, Location, Node};
 
@@ -76,7 +76,7 @@ impl ClusterDocument {
 
     /// Returns the notice about the feature gate EtcdLearnerMode for this minor version of Kubernetes (`33` for 1.33),
     /// if there is anything to say.
-    pub fn learner_gate_notice(&self, file: &Path, minor: u32) -> Option<Notice> {
+    pub fn learner_gate_notice(&self, file: &Path, minor: u32) -> Option<DocumentNotice> {
         let location = self.learner_gate?;
         let what = match minor {
             ..27 => format!(
@@ -89,7 +89,7 @@ impl ClusterDocument {
         };
         let mut diagnostic = Diagnostic::of_file(file, what).at(location);
         diagnostic.path = format!("featureGates.{LEARNER_GATE}");
-        Some(Notice::of(diagnostic.hint("remove the feature gate from the configuration")))
+        Some(DocumentNotice::of(diagnostic.hint("remove the feature gate from the configuration")))
     }
 
     /// Reads a document that is known to be a ClusterConfiguration.
@@ -150,12 +150,12 @@ impl ClusterDocument {
         if gates.get(ROOTLESS_GATE) == Some(&true) {
             let what = "runner does not follow this gate: this node's etcd runs as root, not as kubeadm's user for etcd";
             let how = "if etcd must not run as root, set this node up with kubeadm itself";
-            reader.notices.push(Notice::of(reader.at(document, &["featureGates", ROOTLESS_GATE], what).hint(how)));
+            reader.notices.push(DocumentNotice::of(reader.at(document, &["featureGates", ROOTLESS_GATE], what).hint(how)));
         }
         if let Some(algorithm) = cluster.certificates.unsupported_algorithm() {
             let what = format!("runner can neither create {algorithm} certificates nor connect with them");
             let how = "if the cluster's certificates have such keys, set this node up with kubeadm itself";
-            reader.notices.push(Notice::of(reader.at(document, &["encryptionAlgorithm"], what).hint(how)));
+            reader.notices.push(DocumentNotice::of(reader.at(document, &["encryptionAlgorithm"], what).hint(how)));
         }
         Ok(cluster)
     }

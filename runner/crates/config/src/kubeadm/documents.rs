@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::cluster::ClusterDocument;
 use super::node::{NodeDocument, NodeKind};
 use super::node_file::{Discovery, NodeFile, read_labels};
-use super::reader::{Notice, Reader};
+use super::reader::{DocumentNotice, Reader};
 use super::version::{DocumentVersion, is_v1};
 use crate::document::{Diagnostic, Format, Location, Node, Repeated, nearest};
 
@@ -33,7 +33,7 @@ pub struct Documents {
     /// The ClusterConfiguration, if any. The file of a joining node usually has none.
     pub cluster: Option<ClusterDocument>,
     /// What the operator should know although it is no mistake.
-    pub notices: Vec<Notice>,
+    pub notices: Vec<DocumentNotice>,
 }
 
 enum Whose {
@@ -69,7 +69,7 @@ impl ClusterDocument {
     /// # Errors
     ///
     /// Returns the first mistake in the text, with its place.
-    pub fn from_text(name: &str, text: &str) -> Result<(Self, Vec<Notice>), Diagnostic> {
+    pub fn from_text(name: &str, text: &str) -> Result<(Self, Vec<DocumentNotice>), Diagnostic> {
         let documents = Documents::lenient(Path::new(name), text.as_bytes())?;
         let nothing = || Diagnostic::of_file(Path::new(name), "contains no ClusterConfiguration");
         Ok((documents.cluster.ok_or_else(nothing)?, documents.notices))
@@ -141,7 +141,7 @@ impl Reader<'_> {
 
     /// Adds a notice about a whole document.
     fn note(&mut self, document: &Node, text: String) {
-        self.notices.push(Notice::of(Diagnostic::of_file(self.file, text).at(document.location)));
+        self.notices.push(DocumentNotice::of(Diagnostic::of_file(self.file, text).at(document.location)));
     }
 
     /// Refuses a second document of the same kind.
@@ -159,7 +159,7 @@ impl Reader<'_> {
                 return Err(key.diagnostic.clone());
             }
             let what = format!("{}; the last value counts", key.diagnostic.what);
-            self.notices.push(Notice::of(Diagnostic { what, ..key.diagnostic.clone() }));
+            self.notices.push(DocumentNotice::of(Diagnostic { what, ..key.diagnostic.clone() }));
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 //! value of a flag, without a separator (`ArgumentsToCommand` in kubeadm's `util/arguments.go`).
 
 use super::keys::Argument;
-use super::reader::{Notice, Reader};
+use super::reader::{DocumentNotice, Reader};
 use super::version::is_v1;
 use crate::document::{Diagnostic, Node};
 
@@ -97,7 +97,7 @@ pub(super) fn resolve(
             );
         } else {
             let what = format!("{flag} is ignored, as by kubeadm, which has no value to merge it with");
-            let notice = Notice::of(diagnose(what).hint("omit `mergeMethod` to set the flag"));
+            let notice = DocumentNotice::of(diagnose(what).hint("omit `mergeMethod` to set the flag"));
             reader.notices.push(notice);
         }
     }

@@ -14,7 +14,7 @@ pub use merged_args::MergedUrls;
 pub use node::{NodeDocument, NodeKind};
 pub use node_file::{Discovery, NodeFile};
 pub use quantities::{GoDuration, San};
-pub use reader::Notice;
+pub use reader::DocumentNotice;
 pub use version::{DocumentVersion, KubernetesVersion};
 
 mod certificates;

@@ -8,7 +8,7 @@ use runner_core::{message, runner};
 
 use super::keys;
 use super::quantities::{self, GoDuration};
-use super::reader::{Notice, Reader};
+use super::reader::{DocumentNotice, Reader};
 use super::version::DocumentVersion;
 use crate::document::{Diagnostic, Location, Node};
 
@@ -167,7 +167,7 @@ impl NodeDocument {
             }
             if name != given {
                 let text = format!("{given:?} is converted to {name}, as kubeadm does");
-                reader.notices.push(Notice::of(reader.at(document, NAME, text)));
+                reader.notices.push(DocumentNotice::of(reader.at(document, NAME, text)));
             }
             self.name = Some(name);
         }

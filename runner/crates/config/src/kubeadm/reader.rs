@@ -14,7 +14,7 @@ use crate::document::{Content, Diagnostic, Node};
 /// Something in a file that the operator should know of.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 #[display("{text}")]
-pub struct Notice {
+pub struct DocumentNotice {
     /// The message, with its place in the file.
     pub text: String,
     /// What to do about it, one line for each hint.
@@ -24,7 +24,7 @@ pub struct Notice {
 /// Reads one file and collects its notices. If `lenient`, a mistake that kubeadm ignores is a notice and not an error.
 pub(super) struct Reader<'a> {
     pub(super) file: &'a Path,
-    pub(super) notices: Vec<Notice>,
+    pub(super) notices: Vec<DocumentNotice>,
     pub(super) lenient: bool,
 }
 
@@ -46,7 +46,7 @@ impl Reader<'_> {
         // kind and others write it, and kubeadm ignores it with a warning.
         if let Some(metadata) = document.take("metadata") {
             let what = "`metadata` is not used, as a kubeadm document has none";
-            self.notices.push(Notice::of(Diagnostic::of_file(self.file, what).at(metadata)));
+            self.notices.push(DocumentNotice::of(Diagnostic::of_file(self.file, what).at(metadata)));
         }
         if !self.lenient && !is_v1(&document) {
             return document.decode_or_unknown(self.file).map_err(|(mut diagnostic, unknown)| {
@@ -64,7 +64,7 @@ impl Reader<'_> {
                 Err((diagnostic, Some(key)))
                     if (self.lenient || may_be_new(&diagnostic.path, key.is_misspelt())) && document.remove(&diagnostic) =>
                 {
-                    self.notices.push(Notice::of(Diagnostic { hints: Vec::new(), ..*diagnostic }));
+                    self.notices.push(DocumentNotice::of(Diagnostic { hints: Vec::new(), ..*diagnostic }));
                 }
                 Err((diagnostic, _)) => return Err(*diagnostic),
             }
@@ -76,7 +76,7 @@ impl Reader<'_> {
         if !self.lenient {
             return Err(mistake);
         }
-        self.notices.push(Notice::of(mistake));
+        self.notices.push(DocumentNotice::of(mistake));
         Ok(())
     }
 
@@ -141,7 +141,7 @@ fn may_be_new(path: &str, is_misspelt: bool) -> bool {
     !path.starts_with("etcd") && !is_misspelt
 }
 
-impl Notice {
+impl DocumentNotice {
     /// Turns a diagnostic into a notice.
     pub(super) fn of(diagnostic: Diagnostic) -> Self {
         Self { text: diagnostic.to_string(), hints: diagnostic.hints }

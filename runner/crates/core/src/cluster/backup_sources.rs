@@ -7,7 +7,7 @@ const FOLLOWS: u64 = 200;
 
 /// A member whose database is copied.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Source {
+pub struct BackupSource {
     /// Its id.
     pub id: MemberId,
     /// Its name.
@@ -20,14 +20,14 @@ pub struct Source {
 
 /// Returns the voter whose database is best saved, or `None` if none is healthy. One with an alarm is the last choice: its data
 /// may be damaged, or it may be full.
-pub fn backup_source(view: &View) -> Option<Source> {
+pub fn backup_source(view: &View) -> Option<BackupSource> {
     // Of equal ones, this is the first.
     sources(view).into_iter().min_by_key(|(_, alarmed)| *alarmed).map(|(source, _)| source)
 }
 
 /// Returns the healthy voters, the best one to back up first, and whether each has an alarm. Followers come before the leader,
 /// because every write waits for that, except those that are catching up.
-fn sources(view: &View) -> Vec<(Source, bool)> {
+fn sources(view: &View) -> Vec<(BackupSource, bool)> {
     // An alarm without a member is about a member that etcd cannot identify.
     let alarmed = |id: MemberId| view.alarms.iter().any(|alarm| alarm.member == id || alarm.member == MemberId(0));
     let healthy = view.voters().filter(|voter| voter.healthy());
@@ -39,7 +39,7 @@ fn sources(view: &View) -> Vec<(Source, bool)> {
     });
     let source = |(voter, status): (&MemberView, &MemberStatus)| {
         let (id, name, endpoint) = (voter.member.id, voter.member.label(), voter.endpoint.clone()?);
-        Some((Source { id, name, endpoint, db_size: status.db_size }, alarmed(id)))
+        Some((BackupSource { id, name, endpoint, db_size: status.db_size }, alarmed(id)))
     };
     voters.into_iter().filter_map(source).collect()
 }

@@ -7,7 +7,7 @@ use crate::cluster::policy_keys::PolicyKeys;
 use async_trait::async_trait;
 use jiff::Timestamp;
 
-pub use backup_sources::{Source, backup_source};
+pub use backup_sources::{BackupSource, backup_source};
 pub use error::{Class, ClusterError, Reason, Result, advice};
 pub use liveness::{surely_takes_part, takes_part};
 pub use member::{Member, MemberId, MemberList, leads_here, quorum};

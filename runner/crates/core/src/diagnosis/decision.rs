@@ -32,7 +32,7 @@ pub enum Command {
 
 /// What the cluster is to the command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum ClusterRelation {
     /// It is the command's own cluster.
     Own,
     /// It has the own cluster's id and other members. It may only have an older or a newer list.
@@ -50,7 +50,7 @@ pub enum Verdict {
 }
 
 /// Returns the verdict.
-pub fn decide(command: Command, encounter: &Encounter) -> Verdict {
+pub fn decide(command: Command, encounter: &Encounter) -> ClusterRelation {
     let relation = relate(&encounter.ours, &encounter.theirs);
     match command {
         Command::Status => decide_status(relation, encounter.strength),
@@ -60,36 +60,36 @@ pub fn decide(command: Command, encounter: &Encounter) -> Verdict {
         Command::Leave => decide_leave(relation),
         Command::LeaveAfterRecovery { has_known_endpoint } => {
             match find_doubt_about_successor(relation, encounter, has_known_endpoint) {
-                Some(code) => Verdict::Refuse(code),
+                Some(code) => ClusterRelation::Refuse(code),
                 None => decide_leave(relation),
             }
         }
     }
 }
 
-fn decide_status(relation: Relation<'_>, strength: Strength) -> Verdict {
+fn decide_status(relation: Relation<'_>, strength: Strength) -> ClusterRelation {
     match (relation, strength) {
-        (Relation::Same | Relation::SameId { .. }, Strength::Quorum) => Verdict::Unconfirmed,
-        (Relation::Same | Relation::SameId { .. }, _) => Verdict::Own,
-        (Relation::Unrelated, _) => Verdict::Unrelated,
-        (Relation::Unknown, _) => Verdict::Unknown,
-        (Relation::Split, _) | (_, Strength::Quorum) => Verdict::Second,
+        (Relation::Same | Relation::SameId { .. }, Strength::Quorum) => ClusterRelation::Unconfirmed,
+        (Relation::Same | Relation::SameId { .. }, _) => ClusterRelation::Own,
+        (Relation::Unrelated, _) => ClusterRelation::Unrelated,
+        (Relation::Unknown, _) => ClusterRelation::Unknown,
+        (Relation::Split, _) | (_, Strength::Quorum) => ClusterRelation::Second,
         // This node's recovered member is stopped while the old members run.
-        (Relation::Descendant(origin), Strength::Stopped) if !origin.separation.is_copy => Verdict::Second,
-        _ => Verdict::Unknown,
+        (Relation::Descendant(origin), Strength::Stopped) if !origin.separation.is_copy => ClusterRelation::Second,
+        _ => ClusterRelation::Unknown,
     }
 }
 
-fn decide_connection(relation: Relation<'_>, encounter: &Encounter) -> Verdict {
+fn decide_connection(relation: Relation<'_>, encounter: &Encounter) -> ClusterRelation {
     match relation {
-        Relation::Descendant(_) | Relation::Ancestor(_) | Relation::Sibling(_) => Verdict::Second,
-        Relation::Same => Verdict::Own,
-        _ if encounter.theirs.origins.is_some() || encounter.lists_own_member() => Verdict::Own,
-        _ => Verdict::Unknown,
+        Relation::Descendant(_) | Relation::Ancestor(_) | Relation::Sibling(_) => ClusterRelation::Second,
+        Relation::Same => ClusterRelation::Own,
+        _ if encounter.theirs.origins.is_some() || encounter.lists_own_member() => ClusterRelation::Own,
+        _ => ClusterRelation::Unknown,
     }
 }
 
-fn decide_start(relation: Relation<'_>, encounter: &Encounter, is_former_node: bool) -> Verdict {
+fn decide_start(relation: Relation<'_>, encounter: &Encounter, is_former_node: bool) -> ClusterRelation {
     let Encounter { ours, theirs, strength, .. } = encounter;
     let is_listed = encounter.lists_own_member();
     let may_be_own = matches!(relation, Relation::Same | Relation::SameId { .. });
@@ -99,35 +99,37 @@ fn decide_start(relation: Relation<'_>, encounter: &Encounter, is_former_node: b
     let has_dropped_majority = *strength == Strength::Quorum && dropped >= quorum(voters.len());
 
     match relation {
-        _ if may_be_own && is_listed => Verdict::Own,
-        _ if !is_listed && matches!(theirs.error, Some(OriginsError::Later(_))) => Verdict::Refuse(Code::UpgradeNeeded),
+        _ if may_be_own && is_listed => ClusterRelation::Own,
+        _ if !is_listed && matches!(theirs.error, Some(OriginsError::Later(_))) => {
+            ClusterRelation::Refuse(Code::UpgradeNeeded)
+        }
         // One old member that came back must not keep the recovered cluster down.
-        _ if is_former_node && *strength == Strength::Minority => Verdict::Minority,
-        _ if may_be_own && !is_former_node && has_dropped_majority => Verdict::Refuse(Code::ClusterWithoutMember),
-        _ if may_be_own && ours.shares_member(theirs) => Verdict::Unconfirmed,
-        Relation::Descendant(origin) if !origin.separation.is_copy => Verdict::Refuse(Code::RecoveredWithoutMember),
-        Relation::Ancestor(_) => Verdict::Refuse(Code::OldClusterRuns),
-        _ => Verdict::Refuse(Code::OtherClusterRuns),
+        _ if is_former_node && *strength == Strength::Minority => ClusterRelation::Minority,
+        _ if may_be_own && !is_former_node && has_dropped_majority => ClusterRelation::Refuse(Code::ClusterWithoutMember),
+        _ if may_be_own && ours.shares_member(theirs) => ClusterRelation::Unconfirmed,
+        Relation::Descendant(origin) if !origin.separation.is_copy => ClusterRelation::Refuse(Code::RecoveredWithoutMember),
+        Relation::Ancestor(_) => ClusterRelation::Refuse(Code::OldClusterRuns),
+        _ => ClusterRelation::Refuse(Code::OtherClusterRuns),
     }
 }
 
-fn decide_restored_start(Encounter { ours, theirs, strength, .. }: &Encounter) -> Verdict {
+fn decide_restored_start(Encounter { ours, theirs, strength, .. }: &Encounter) -> ClusterRelation {
     // A restored first member can have its old ids again, so the cluster's id alone does not tell.
     let has_other_restored = theirs.list_members().any(|other| Some(other.id) != ours.member && ours.has_member(other.id));
     match strength {
-        _ if ours.id == theirs.id && has_other_restored => Verdict::Own,
-        Strength::Quorum | Strength::Majority => Verdict::Refuse(Code::ClusterHasQuorum),
-        Strength::Minority | Strength::Stopped => Verdict::Minority,
+        _ if ours.id == theirs.id && has_other_restored => ClusterRelation::Own,
+        Strength::Quorum | Strength::Majority => ClusterRelation::Refuse(Code::ClusterHasQuorum),
+        Strength::Minority | Strength::Stopped => ClusterRelation::Minority,
     }
 }
 
-fn decide_leave(relation: Relation<'_>) -> Verdict {
+fn decide_leave(relation: Relation<'_>) -> ClusterRelation {
     match relation {
-        Relation::Same => Verdict::Own,
+        Relation::Same => ClusterRelation::Own,
         // Ordinary removals can leave the same member list as `--force-new-cluster`.
-        Relation::SameId { has_no_record: true } => Verdict::Unconfirmed,
-        Relation::SameId { has_no_record: false } => Verdict::Unknown,
-        _ => Verdict::Second,
+        Relation::SameId { has_no_record: true } => ClusterRelation::Unconfirmed,
+        Relation::SameId { has_no_record: false } => ClusterRelation::Unknown,
+        _ => ClusterRelation::Second,
     }
 }
 

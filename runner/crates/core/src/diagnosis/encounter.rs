@@ -1,6 +1,6 @@
 //! Collects the evidence about a cluster that a command has met.
 
-use super::{Command, Lineage, OriginsError, RecoveryClient, Survey, Verdict, Witness, decide};
+use super::{ClusterRelation, Command, Lineage, OriginsError, RecoveryClient, Survey, Witness, decide};
 use crate::cluster::{MemberList, Result, quorum};
 
 /// How much of a cluster is known to run. The strongest comes first.
@@ -61,7 +61,7 @@ impl Survey {
         encounter.theirs.error = self.find_refusal(witness).cloned().map(OriginsError::from);
 
         let list = &witness.list;
-        let is_theirs = |answer: &Witness| decide(command, &Encounter::new(ours, answer)) != Verdict::Own;
+        let is_theirs = |answer: &Witness| decide(command, &Encounter::new(ours, answer)) != ClusterRelation::Own;
         // Where a restore by hand has repeated the ids, this node's member votes in the old cluster, too.
         let has_repeated_ids = !ours.left_behind.is_empty() && ours.id == Some(list.cluster_id);
         let running = list.voters().filter(|voter| {

@@ -8,7 +8,7 @@ use futures::future::join_all;
 use tokio::time::sleep;
 
 use super::{Cause, Fact, list_names};
-use crate::cluster::oracle::{Change, Forecast, Link, Situation};
+use crate::cluster::oracle::{Forecast, Link, MemberChange, Situation};
 use crate::cluster::{Cluster, Member, MemberId, MemberView, View, quorum};
 use crate::code::Code;
 use crate::terms::Severity;
@@ -74,7 +74,7 @@ impl Links {
     }
 
     /// Returns the forecast for a change, with the fault tolerance that the links leave.
-    pub fn forecast(&self, situation: &Situation, change: &Change) -> Forecast {
+    pub fn forecast(&self, situation: &Situation, change: &MemberChange) -> Forecast {
         let mut forecast = Forecast::of(situation, change);
         if self.broken.is_empty() {
             return forecast;
@@ -86,7 +86,7 @@ impl Links {
         };
         // An added member counts as promoted.
         let as_voter = match change {
-            Change::AddLearner(urls) => Change::AddVoter(urls.clone()),
+            MemberChange::AddLearner(urls) => MemberChange::AddVoter(urls.clone()),
             other => other.clone(),
         };
         let after = situation.clone().after(&as_voter);

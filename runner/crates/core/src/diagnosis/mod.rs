@@ -17,7 +17,7 @@ use crate::terms::Severity;
 
 pub use certificates::CertificateFile;
 pub use client::{OriginsError, RecoveryClient};
-pub use decision::{Command, Verdict, decide};
+pub use decision::{ClusterRelation, Command, decide};
 pub(crate) use disagreement::explain_disagreement;
 pub use encounter::{Encounter, Strength};
 pub use fact::Fact;

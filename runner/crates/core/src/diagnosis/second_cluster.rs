@@ -8,8 +8,8 @@ use futures::future::{OptionFuture, join};
 use super::outsiders::choose_leave;
 use super::separation::WayBack;
 use super::{
-    Cause, Command, Encounter, Known, Lineage, Origin, OriginsError, RecoveryClient, Relation, Strength, Survey, Verdict,
-    decide, list_names, relate,
+    Cause, ClusterRelation, Command, Encounter, Known, Lineage, Origin, OriginsError, RecoveryClient, Relation, Strength,
+    Survey, decide, list_names, relate,
 };
 use crate::cluster::split::Reference;
 use crate::cluster::{Cluster, Member, MemberId, MemberView, View};
@@ -69,14 +69,14 @@ pub(super) async fn find_all(
         let (id, url) = (witness.list.cluster_id, &witness.url);
         let own_error = ours.error.as_ref().filter(|_| witness.has_quorum);
         match (decide(Command::Status, &encounter), &witness.status) {
-            (Verdict::Second, _) => found.push(encounter),
-            (Verdict::Unconfirmed, Some(status)) if reference.detect_split(cluster, url, status).await.is_some() => {
+            (ClusterRelation::Second, _) => found.push(encounter),
+            (ClusterRelation::Unconfirmed, Some(status)) if reference.detect_split(cluster, url, status).await.is_some() => {
                 found.push(encounter);
             }
-            (Verdict::Unrelated, _) if is_recovered && !known.endpoints.contains(url) => {
+            (ClusterRelation::Unrelated, _) if is_recovered && !known.endpoints.contains(url) => {
                 warnings.entry(id).or_insert_with(|| explain_reused_address(url));
             }
-            (Verdict::Unknown, _) if let Some(error) = own_error.or(encounter.theirs.error.as_ref()) => {
+            (ClusterRelation::Unknown, _) if let Some(error) = own_error.or(encounter.theirs.error.as_ref()) => {
                 warnings.insert(id, explain_unknown_origin(url, error));
             }
             _ => {}
@@ -87,7 +87,7 @@ pub(super) async fn find_all(
     {
         let theirs = Lineage { journaled, ..Lineage::from(list) };
         let encounter = Encounter { ours, theirs, list: list.clone(), strength: Strength::Stopped };
-        if decide(Command::Status, &encounter) == Verdict::Second {
+        if decide(Command::Status, &encounter) == ClusterRelation::Second {
             found.push(encounter);
         }
     }

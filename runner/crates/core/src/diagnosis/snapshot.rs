@@ -2,7 +2,7 @@
 
 use super::survey::{Survey, Witness, rank_data};
 use super::{Known, RecoveryClient, quorum};
-use crate::cluster::{Class, Source, View, backup_source};
+use crate::cluster::{BackupSource, Class, View, backup_source};
 use crate::terms::Outcome;
 use crate::{Failure, message, runner};
 
@@ -10,7 +10,7 @@ use crate::{Failure, message, runner};
 #[derive(Clone, Debug)]
 pub struct SnapshotSource {
     /// The member.
-    pub source: Source,
+    pub source: BackupSource,
     /// Whether it is known to follow a quorum. If not, it may lack committed writes.
     pub has_quorum: bool,
 }
@@ -38,7 +38,7 @@ pub async fn choose_snapshot_source(
 }
 
 /// Returns a healthy voter, or else the member with the newest data among those that answer.
-async fn find_newest(cluster: &dyn RecoveryClient, known: &Known) -> Result<Source, Failure> {
+async fn find_newest(cluster: &dyn RecoveryClient, known: &Known) -> Result<BackupSource, Failure> {
     let error = match View::read(cluster, &known.endpoints).await.map(|view| backup_source(&view)) {
         Ok(Some(source)) => return Ok(source),
         Ok(None) => None,
@@ -60,8 +60,12 @@ async fn find_newest(cluster: &dyn RecoveryClient, known: &Known) -> Result<Sour
     });
     let newest = members.filter_map(|witness| Some((witness, witness.status.as_ref()?)));
     if let Some((witness, status)) = newest.max_by_key(|(_, status)| rank_data(status)) {
-        let source =
-            Source { id: status.member_id, name: witness.label(), endpoint: witness.url.clone(), db_size: status.db_size };
+        let source = BackupSource {
+            id: status.member_id,
+            name: witness.label(),
+            endpoint: witness.url.clone(),
+            db_size: status.db_size,
+        };
         return Ok(source);
     }
 

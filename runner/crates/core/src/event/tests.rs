@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::*;
 use crate::cluster::Reason;
-use crate::cluster::oracle::{Answer, Tolerance};
+use crate::cluster::oracle::{Prediction, Tolerance};
 
 /// One event of every kind, with every field set.
 fn every_kind() -> Vec<EventKind> {
@@ -42,7 +42,7 @@ fn every_kind() -> Vec<EventKind> {
         EventKind::Waiting { step: Step::Lock, reason: text(), left: Some(time) },
         EventKind::Forecast(Forecast {
             change: text(),
-            answer: Answer::Refused(Reason::TooManyLearners),
+            answer: Prediction::Refused(Reason::TooManyLearners),
             why: text(),
             fix: Some(text()),
             tolerance,

@@ -26,7 +26,7 @@ const METRICS_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
 /// What is known of a member's etcd.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Presence {
+pub enum SignOfLife {
     /// It answers this machine.
     Answers,
     /// It answers, but has not applied what was committed at the look before.
@@ -51,7 +51,7 @@ pub struct Absent {
     metrics_read_at: Option<Instant>,
     silent: BTreeMap<MemberId, Duration>,
     /// What the last look found.
-    presence: BTreeMap<MemberId, Presence>,
+    presence: BTreeMap<MemberId, SignOfLife>,
     /// The leader's commit index at the last look.
     committed: u64,
     /// Why the cluster does not tell who is absent, or `None` if it does.
@@ -100,7 +100,7 @@ impl Absent {
                 (self.looked, self.look_time) = (self.looked.map(|(_, moment)| (Instant::now(), moment)), Duration::ZERO);
             }
             for member in members {
-                if self.presence(member.id) != Some(Presence::Absent) {
+                if self.presence(member.id) != Some(SignOfLife::Absent) {
                     self.silent.remove(&member.id);
                 } else if is_in_time {
                     let since = since.unwrap_or_default();
@@ -130,33 +130,33 @@ impl Absent {
                 Err(error) => self.trouble = Some(error),
             }
             // At once, because the caller may drop the rest of the look.
-            if self.presence(member.id) != Some(Presence::Absent) {
+            if self.presence(member.id) != Some(SignOfLife::Absent) {
                 self.silent.remove(&member.id);
             }
         }
     }
 
     /// Returns what the last look found of this member, or `None` if the leader did not tell.
-    pub fn presence(&self, id: MemberId) -> Option<Presence> {
+    pub fn presence(&self, id: MemberId) -> Option<SignOfLife> {
         self.presence.get(&id).copied()
     }
 
     /// Says what this means for a voter, as the rest of a sentence that begins with its name.
-    pub fn describe(&self, presence: Presence) -> String {
+    pub fn describe(&self, presence: SignOfLife) -> String {
         let text = match presence {
-            Presence::Answers => "works again",
-            Presence::Stalled => {
+            SignOfLife::Answers => "works again",
+            SignOfLife::Stalled => {
                 "does not apply new entries, and is not replaced while its etcd runs: look at its disk and its network"
             }
-            Presence::Heard => "does not answer this machine, and is not replaced, as the leader hears from it",
-            Presence::Listens => {
+            SignOfLife::Heard => "does not answer this machine, and is not replaced, as the leader hears from it",
+            SignOfLife::Listens => {
                 "has stopped answering, and is not replaced while something listens at its peer port: its etcd is starting, or hangs \
                  and must be stopped"
             }
-            Presence::Unknown => {
+            SignOfLife::Unknown => {
                 "has stopped answering, and is not replaced, as this machine does not reach most other peer ports either"
             }
-            Presence::Absent => {
+            SignOfLife::Absent => {
                 return format!("has stopped answering, and may be replaced after {}", crate::human::duration(self.after));
             }
         };
@@ -252,7 +252,7 @@ async fn leader_among<'a>(cluster: &dyn Cluster, endpoints: &'a [String]) -> Opt
 ///
 /// Fails if the leader does not tell whether it is connected to the member.
 pub(super) async fn is_absent(cluster: &dyn Cluster, leader: &str, list: &MemberList, member: &Member) -> Result<bool> {
-    Ok(find_presence(cluster, leader, list, member, 0).await? == Presence::Absent)
+    Ok(find_presence(cluster, leader, list, member, 0).await? == SignOfLife::Absent)
 }
 
 /// Looks for signs of a member. `committed` is an index that it has had time to apply.
@@ -262,19 +262,19 @@ async fn find_presence(
     list: &MemberList,
     member: &Member,
     committed: u64,
-) -> Result<Presence> {
+) -> Result<SignOfLife> {
     if let Some(status) = ask_status(cluster, member).await {
         let is_behind = status.leader != Some(member.id) && status.raft_applied_index < committed;
-        return Ok(if is_behind { Presence::Stalled } else { Presence::Answers });
+        return Ok(if is_behind { SignOfLife::Stalled } else { SignOfLife::Answers });
     }
     Ok(if cluster.hears_from(leader, member.id).await? == Some(true) {
-        Presence::Heard
+        SignOfLife::Heard
     } else if listens(cluster, member).await {
-        Presence::Listens
+        SignOfLife::Listens
     } else if reaches_most(cluster, list, member.id).await {
-        Presence::Absent
+        SignOfLife::Absent
     } else {
-        Presence::Unknown
+        SignOfLife::Unknown
     })
 }
 

@@ -9,9 +9,9 @@ use tokio::time::Instant;
 use super::adoption::Adoption;
 use super::backoff::observed;
 use super::findings;
-use super::plan::workflow::{Join, Removal, RemovalCondition, Role, Workflow};
+use super::plan::workflow::{Join, JoinRole, Removal, RemovalCondition, Workflow};
 use super::run::Run;
-use crate::cluster::{Source, View, backup_source};
+use crate::cluster::{BackupSource, View, backup_source};
 use crate::code::Code;
 use crate::event::{Event, EventKind};
 use crate::terms::Step;
@@ -27,7 +27,7 @@ pub(super) fn is_due(run: &Run) -> bool {
     let state = run.journal.state();
     run.services.backups.is_some()
         && match run.workflow {
-            Workflow::Join(Join { role: Role::Standby, .. }) if run.checks.is_redundant => false,
+            Workflow::Join(Join { role: JoinRole::Standby, .. }) if run.checks.is_redundant => false,
             Workflow::Join(_) => !state.promoted && !state.replace_intended,
             Workflow::Promote(_) => !state.replace_intended,
             // A learner that never ran has no data and no vote, and a watcher that tries again and
@@ -74,7 +74,7 @@ fn refuse(run: &mut Run, problem: crate::Problem) -> Failure {
     findings::report(run, Failure::refusal(Code::BackupFailed, problem))
 }
 
-fn source(run: &mut Run, view: &View) -> Result<Source, Failure> {
+fn source(run: &mut Run, view: &View) -> Result<BackupSource, Failure> {
     let best = backup_source(&run.staying(view));
     best.ok_or_else(|| refuse(run, "no voter is healthy, so the database cannot be backed up".into()))
 }

@@ -5,7 +5,7 @@ use super::plan::RunPlan;
 use super::plan::workflow::Workflow;
 use super::versions;
 use crate::cluster::health::{alarms, half_empty_database, views_agree};
-use crate::cluster::oracle::{Answer, Change, Forecast, Situation};
+use crate::cluster::oracle::{Forecast, MemberChange, Prediction, Situation};
 use crate::cluster::remedy::{NewNode, Remedy, list_steps_for_down_member};
 use crate::cluster::{MemberId, MemberView, Reason, Version, View, leads_here, quorum};
 use crate::code::Code;
@@ -175,8 +175,8 @@ fn add_refused(view: &View, plan: &RunPlan, ours: Option<MemberId>, findings: &m
     if ours.is_some() || findings.iter().any(|f| f.severity == Severity::Error) {
         return;
     }
-    let forecast = Forecast::of(&Situation::of(view), &Change::AddLearner(plan.peer_urls.clone()));
-    if let (Answer::Refused(Reason::UnhealthyCluster), Some(fix)) = (forecast.answer, forecast.fix) {
+    let forecast = Forecast::of(&Situation::of(view), &MemberChange::AddLearner(plan.peer_urls.clone()));
+    if let (Prediction::Refused(Reason::UnhealthyCluster), Some(fix)) = (forecast.answer, forecast.fix) {
         let text = format!("etcd will refuse to add a member: {}", forecast.why);
         let is_down = view.healthy_voters() < view.voters().count();
         let remedy = if is_down { advise_on_silent(view, NewNode::This) } else { fix };

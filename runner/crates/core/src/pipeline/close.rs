@@ -16,7 +16,7 @@ use crate::{Failure, Problem, message, runner};
 
 /// What the operator is told while a run is closed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Notice {
+pub enum ClosingNotice {
     /// What was done.
     Info(Message),
     /// What is left to do.
@@ -68,7 +68,7 @@ pub fn abandon(
     journal: &mut Journal,
     name: &str,
     discard_copy: impl FnOnce(&JournalState) -> Result<bool, Problem>,
-    notify: &dyn Fn(Notice),
+    notify: &dyn Fn(ClosingNotice),
 ) -> Result<(), Failure> {
     let mut untouched = "nothing was changed";
     if journal.state().copy_intended.is_some() {
@@ -77,10 +77,10 @@ pub fn abandon(
         match discard_copy(journal.state()) {
             Ok(false) => {}
             Ok(true) => {
-                notify(Notice::Info("removed the copy of the database that the run had made".into()));
+                notify(ClosingNotice::Info("removed the copy of the database that the run had made".into()));
                 untouched = "nothing else was changed";
             }
-            Err(problem) => notify(Notice::Warning(message!(
+            Err(problem) => notify(ClosingNotice::Warning(message!(
                 "cannot remove the copy of the database that the run had made: {}; it holds every secret of the \
                  cluster: {}",
                 problem.message,
@@ -90,7 +90,7 @@ pub fn abandon(
     }
 
     write(journal, Record::Finished { outcome: Outcome::Overtaken })?;
-    notify(Notice::Info(match journal.state().member() {
+    notify(ClosingNotice::Info(match journal.state().member() {
         Some(id) => message!(
             "the run of {name} is closed; {untouched}: its member {id}, its etcd and its data are as they were. If \
              its cluster still exists, {} starts it and {} takes it over; while it is a \
@@ -117,7 +117,7 @@ pub async fn close_without_certificate(
     plan: &RunPlan,
     journal: &mut Journal,
     files: &dyn NodeFiles,
-    notify: &(dyn Fn(Notice) + Sync),
+    notify: &(dyn Fn(ClosingNotice) + Sync),
 ) -> Result<Outcome, Failure> {
     let state = journal.state();
     let cause = format!("the join of {} (run {}) is unfinished, and {} is missing", plan.name, plan.run, missing.display());
@@ -140,9 +140,9 @@ pub async fn close_without_certificate(
         files.set_data_aside(&whose).await.map_err(Failure::launch)?;
     }
     write(journal, Record::Finished { outcome: Outcome::Overtaken })?;
-    notify(Notice::Info(message!("{cause}: the node was reset, and the run is closed")));
+    notify(ClosingNotice::Info(message!("{cause}: the node was reset, and the run is closed")));
     if let Some(warning) = describe_leftover_learner(journal.state(), plan) {
-        notify(Notice::Warning(warning));
+        notify(ClosingNotice::Warning(warning));
     }
     Ok(Outcome::Overtaken)
 }
@@ -171,7 +171,7 @@ fn close_before_any_change(
     cause: &str,
     journal: &mut Journal,
     files: &dyn NodeFiles,
-    notify: &dyn Fn(Notice),
+    notify: &dyn Fn(ClosingNotice),
 ) -> Result<Outcome, Failure> {
     let is_removed = files.discard_copy(journal.state()).map_err(|problem| {
         Failure::bad_input(message!("{cause}, and its copy of the database cannot be removed: {}", problem.message)).hint(
@@ -184,7 +184,7 @@ fn close_before_any_change(
     write(journal, Record::Finished { outcome: Outcome::RolledBackOnRequest })?;
 
     let copy = if is_removed { "its copy of the database is removed, and " } else { "" };
-    notify(Notice::Info(message!("{cause}; it had not changed the cluster yet: {copy}the run is closed")));
+    notify(ClosingNotice::Info(message!("{cause}; it had not changed the cluster yet: {copy}the run is closed")));
     Ok(Outcome::RolledBackOnRequest)
 }
 

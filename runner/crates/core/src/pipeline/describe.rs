@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::findings::{self, Counts};
-use super::plan::workflow::Role;
+use super::plan::workflow::JoinRole;
 use super::run::Run;
 use super::{recent_history, repair};
 use crate::cluster::{NodeSource, View};
@@ -139,6 +139,6 @@ fn build_change(run: &Run, view: Option<&View>) -> Change {
         let id = listed.filter(|id| leaving.is_none_or(|old| old.id != *id));
         Participant { id, name: run.plan.name.clone(), labels: labels_of(input.own_node.as_ref().unwrap_or(&run.plan.name)) }
     });
-    change.set_participants(list.as_ref(), leaving, joining, run.workflow.is_join_as(Role::Standby));
+    change.set_participants(list.as_ref(), leaving, joining, run.workflow.is_join_as(JoinRole::Standby));
     change
 }

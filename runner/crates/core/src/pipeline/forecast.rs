@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::run::Run;
 use crate::clock;
-use crate::cluster::oracle::{Change, Forecast, Link, Situation};
+use crate::cluster::oracle::{Forecast, Link, MemberChange, Situation};
 use crate::cluster::{MemberId, Result as ClusterResult, View};
 use crate::event::EventKind;
 
@@ -14,9 +14,9 @@ const FRESH: Duration = Duration::from_secs(2);
 
 /// Asks the oracle about a change, and reports the forecast unless it is the same as the last one. Uses the last
 /// observation, or a new one if there is none or if the member to be changed is not in it.
-pub(super) async fn tell(run: &mut Run, change: &Change) -> ClusterResult<Forecast> {
+pub(super) async fn tell(run: &mut Run, change: &MemberChange) -> ClusterResult<Forecast> {
     let knows = |view: &View| match change {
-        Change::Promote(id) | Change::Remove(id) => view.get(*id).is_some(),
+        MemberChange::Promote(id) | MemberChange::Remove(id) => view.get(*id).is_some(),
         _ => true,
     };
     let view = match run.view.as_ref().filter(|view| knows(view)) {
@@ -37,7 +37,7 @@ pub(super) async fn promotion(run: &mut Run, id: MemberId) -> ClusterResult<Opti
     if run.view.as_ref().is_some_and(|view| old(view.observed_at)) {
         run.view = None;
     }
-    let forecast = tell(run, &Change::Promote(id)).await?;
+    let forecast = tell(run, &MemberChange::Promote(id)).await?;
     let Some(view) = run.view.clone() else { return Ok(None) };
     let situation = Situation::of(&view);
     if !forecast.tolerance.hangs_on_newcomer() || view.voters().count() == 1 {

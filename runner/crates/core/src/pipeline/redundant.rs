@@ -1,7 +1,7 @@
 //! Recognises a join that has nothing to do, as configuration management repeats it.
 
 use super::adoption::Adoption;
-use super::plan::workflow::Role;
+use super::plan::workflow::JoinRole;
 use super::run::Run;
 use crate::cluster::{MemberView, View};
 use crate::code::Code;
@@ -23,7 +23,7 @@ pub(super) async fn is_redundant(run: &Run, view: &View) -> Result<bool, Failure
     }
     let has_role = match run.adoption(&view.list()).await? {
         Adoption::Voter(_) => true,
-        Adoption::Resume(_) => run.workflow.is_join_as(Role::Standby),
+        Adoption::Resume(_) => run.workflow.is_join_as(JoinRole::Standby),
         _ => false,
     };
     Ok(has_role && !matches!(run.read_running().await, Running::No { .. }))

@@ -10,7 +10,7 @@ use super::absent::is_absent;
 use super::proof::{Candidate, Gaps, Proof, VoterChange, prove};
 use crate::clock::Moment;
 use crate::cluster::liveness::{surely_takes_part, takes_part};
-use crate::cluster::oracle::{Change, Forecast, Situation};
+use crate::cluster::oracle::{Forecast, MemberChange, Situation};
 use crate::cluster::{Class, Cluster, ClusterError, Member, MemberId, MemberView, Reason, View, quorum};
 use crate::ports::JoinLock;
 use crate::terms::Outcome;
@@ -110,7 +110,7 @@ pub async fn observe_led(cluster: &dyn Cluster, endpoints: &[String]) -> Result<
 ///
 /// Fails if etcd would refuse it, or if the rest of the cluster would have no quorum.
 pub fn check_removal(view: &View, id: MemberId) -> Result<Forecast, Failure> {
-    let forecast = Forecast::of(&Situation::of(view), &Change::Remove(id));
+    let forecast = Forecast::of(&Situation::of(view), &MemberChange::Remove(id));
     let others = || view.voters().filter(|other| other.member.id != id);
     let would_stop = others().filter(|other| other.healthy()).count() < quorum(others().count());
     // etcd may still count a voter that answers, so the refusal is then runner's own.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::Problem;
-use crate::cluster::Source;
+use crate::cluster::BackupSource;
 
 /// Receives the progress of a copy: how many bytes have arrived, and how many there are in all.
 pub type Tell<'a> = &'a (dyn Fn(u64, u64) + Send + Sync);
@@ -20,14 +20,14 @@ pub trait Backups: Send + Sync {
     /// # Errors
     ///
     /// Fails with the reason if it cannot.
-    async fn preflight(&self, cluster: u64, source: &Source) -> Result<(), Problem>;
+    async fn preflight(&self, cluster: u64, source: &BackupSource) -> Result<(), Problem>;
 
     /// Returns the newest backup of this cluster if it is new enough. Otherwise copies this member's database.
     ///
     /// # Errors
     ///
     /// Fails if the member, the network or the disk fails. Then no new backup is left, and earlier ones stay.
-    async fn make(&self, cluster: u64, source: &Source, tell: Tell<'_>) -> Result<Backup, Problem>;
+    async fn make(&self, cluster: u64, source: &BackupSource, tell: Tell<'_>) -> Result<Backup, Problem>;
 }
 
 /// Returns backups that go to each of these places, or `None` if there is none.
@@ -39,12 +39,12 @@ struct Both(Arc<dyn Backups>, Arc<dyn Backups>);
 
 #[async_trait]
 impl Backups for Both {
-    async fn preflight(&self, cluster: u64, source: &Source) -> Result<(), Problem> {
+    async fn preflight(&self, cluster: u64, source: &BackupSource) -> Result<(), Problem> {
         self.0.preflight(cluster, source).await?;
         self.1.preflight(cluster, source).await
     }
 
-    async fn make(&self, cluster: u64, source: &Source, tell: Tell<'_>) -> Result<Backup, Problem> {
+    async fn make(&self, cluster: u64, source: &BackupSource, tell: Tell<'_>) -> Result<Backup, Problem> {
         self.0.make(cluster, source, tell).await?;
         self.1.make(cluster, source, tell).await
     }

@@ -24,7 +24,7 @@ pub const FORMAT: u32 = 1;
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Line {
-    Run(Run),
+    Run(RunLine),
     Plugin(Box<PluginLine>),
     View {
         id: u64,
@@ -43,7 +43,7 @@ pub(super) enum Line {
 
 /// The first line that a process writes.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Run {
+pub(super) struct RunLine {
     pub(super) format: u32,
     pub(super) run: String,
     pub(super) runner: String,

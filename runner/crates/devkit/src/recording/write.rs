@@ -14,12 +14,12 @@ use rustix::fs::OFlags;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::format::{CallLine, FORMAT, Left, Limited, PluginLine, Run, WindowLine};
+use super::format::{CallLine, FORMAT, Left, Limited, PluginLine, RunLine, WindowLine};
 use runner_core::clock;
 use runner_core::cluster::View;
 use runner_core::policy::change::{Change, ChangeContext};
 use runner_core::policy::{Sample, Verdict};
-use runner_host::{Answered, CallRecord, Identity, Question, Recorder, Secrets};
+use runner_host::{Answered, CallRecord, PluginIdentity, Question, Recorder, Secrets};
 
 /// Most calls that wait to be written. A round with ten plugins makes ten calls, and the writer needs well under a
 /// millisecond for each.
@@ -53,7 +53,7 @@ impl FileRecorder {
         let lost = Arc::<AtomicU64>::default();
         let mut writer = Writer::new(file, size, lost.clone());
         let head =
-            Run { format: FORMAT, run: run.to_owned(), runner: env!("CARGO_PKG_VERSION").to_owned(), at: clock::now() };
+            RunLine { format: FORMAT, run: run.to_owned(), runner: env!("CARGO_PKG_VERSION").to_owned(), at: clock::now() };
         writer.torn()?;
         writer.line("run", &head)?;
         std::thread::Builder::new().name("recorder".to_owned()).spawn(move || {
@@ -98,7 +98,7 @@ struct Writer {
     /// The limits [`WAITS_END`] and [`END`].
     limits: (u64, u64),
     secrets: Secrets,
-    plugins: Vec<Arc<Identity>>,
+    plugins: Vec<Arc<PluginIdentity>>,
     ids: u64,
     view: Option<(u64, Arc<View>)>,
     change: Option<(u64, Arc<Change>, Arc<ChangeContext>)>,
@@ -185,13 +185,13 @@ impl Writer {
         self.line("call", &line)
     }
 
-    fn plugin(&mut self, plugin: &Arc<Identity>) -> io::Result<u64> {
+    fn plugin(&mut self, plugin: &Arc<PluginIdentity>) -> io::Result<u64> {
         if let Some(id) = self.plugins.iter().position(|p| Arc::ptr_eq(p, plugin)) {
             return Ok(id as u64);
         }
         let id = self.plugins.len() as u64;
         self.plugins.push(plugin.clone());
-        let Identity { name, path, digest, contract, settings, grants, limits } = &**plugin;
+        let PluginIdentity { name, path, digest, contract, settings, grants, limits } = &**plugin;
         let line = PluginLine {
             id,
             name: name.clone(),
@@ -295,9 +295,9 @@ mod tests {
     use runner_core::event::Usage;
     use runner_host::{Limits, PluginConfig, PluginSource};
 
-    fn identity() -> Arc<Identity> {
+    fn identity() -> Arc<PluginIdentity> {
         let config = PluginConfig::new(PluginSource { path: "/x/p.wasm".into(), name: None });
-        Arc::new(Identity {
+        Arc::new(PluginIdentity {
             name: config.name,
             path: config.path,
             digest: "sha256:00".into(),
@@ -308,7 +308,7 @@ mod tests {
         })
     }
 
-    fn call(plugin: &Arc<Identity>, window: &Arc<[Sample]>, answer: Verdict) -> CallRecord {
+    fn call(plugin: &Arc<PluginIdentity>, window: &Arc<[Sample]>, answer: Verdict) -> CallRecord {
         let view = Arc::new(ClusterFacts::usual().view(clock::now()).unwrap());
         let question = Question::Promotion { view, candidate: MemberId(3), window: window.clone() };
         CallRecord::new(plugin.clone(), question, Ok(Answered::Verdict(answer)), Usage::default())
@@ -384,7 +384,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("d.jsonl");
         let mut writer = Writer::new(open(&path).unwrap(), 0, Arc::new(AtomicU64::new(2)));
-        writer.line("run", &Run { format: FORMAT, run: "r".into(), runner: "t".into(), at: clock::now() }).unwrap();
+        writer.line("run", &RunLine { format: FORMAT, run: "r".into(), runner: "t".into(), at: clock::now() }).unwrap();
         writer.limits = (writer.size + 1, u64::MAX);
         let plugin = identity();
         for answer in [wait(), wait(), wait(), Verdict::Approve] {

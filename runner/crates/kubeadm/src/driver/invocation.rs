@@ -6,13 +6,13 @@ use async_trait::async_trait;
 use runner_core::Failure;
 use tokio_util::sync::CancellationToken;
 
-use crate::driver::{CommandLine, Driver, KubeadmError, Secrets};
+use crate::driver::{CommandLine, Driver, JoinSecrets, KubeadmError};
 use crate::successor::proof::RemainingPhases;
 
 /// One of kubeadm's commands.
 pub struct Phases {
     pub line: CommandLine,
-    pub secrets: Secrets,
+    pub secrets: JoinSecrets,
     pub announce: Box<dyn Fn(String) + Send + Sync>,
 }
 

@@ -10,8 +10,8 @@ pub use kubelet_taints::register_with_taints;
 pub use parts::{Done, Folder, Part};
 pub use phases::{Known, NEWEST, OLDEST};
 pub use plan::{CommandLine, Plan, PlanInput};
-pub use program::{Program, Version};
-pub use secrets::Secrets;
+pub use program::{KubeadmProgram, KubeadmVersion};
+pub use secrets::JoinSecrets;
 
 mod drive;
 mod invocation;

@@ -1,6 +1,5 @@
 //! Plans which command lines are run, and in which order.
 
-
 use super::parts::{Done, Part};
 use super::phases::{self, Known};
 

@@ -17,11 +17,11 @@ const LIMIT: Duration = Duration::from_secs(20);
 
 /// A kubeadm program whose version is known.
 #[derive(Clone, Debug)]
-pub struct Program {
+pub struct KubeadmProgram {
     /// Its path.
     pub path: PathBuf,
     /// Its version.
-    pub version: Version,
+    pub version: KubeadmVersion,
     /// The phases of this version.
     pub known: Known,
 }
@@ -29,14 +29,14 @@ pub struct Program {
 /// A version of kubeadm, such as `v1.33.2`.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 #[display("{text}")]
-pub struct Version {
+pub struct KubeadmVersion {
     /// The version as kubeadm prints it.
     pub text: String,
     /// The minor version: 33 for `v1.33.2`.
     pub minor: u32,
 }
 
-impl Program {
+impl KubeadmProgram {
     /// Asks the program for its version, and one that is newer than the known ones for its phases.
     ///
     /// # Errors
@@ -45,7 +45,7 @@ impl Program {
     pub async fn inspect(path: &Path) -> Result<Self, Failure> {
         let bad = |what: String| Failure::new(Outcome::BadInput, what);
         let said = ask(path, &["version", "-o", "json"]).await?;
-        let version = Version::of_json(&said).ok_or_else(|| {
+        let version = KubeadmVersion::of_json(&said).ok_or_else(|| {
             bad(format!("{} does not report a kubeadm version", path.display())).hint("set kubeadm's path with --kubeadm")
         })?;
         let known = Known::minor(version.minor.min(NEWEST)).ok_or_else(|| {
@@ -117,7 +117,7 @@ fn describe_failure(path: &Path, arguments: &[&str], why: &str) -> Failure {
         .hint("set kubeadm's path with --kubeadm")
 }
 
-impl Version {
+impl KubeadmVersion {
     /// Parses the output of `kubeadm version -o json`. Returns `None` if it does not contain a version 1.x of kubeadm.
     pub(super) fn of_json(said: &str) -> Option<Self> {
         #[derive(Deserialize)]

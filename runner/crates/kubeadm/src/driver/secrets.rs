@@ -7,12 +7,12 @@ use runner_core::{Failure, Problem, message};
 /// In a text, each is replaced by a shell variable such as `${KUBEADM_TOKEN:?}`. A pasted command
 /// then works if the variable is set, and otherwise the shell refuses it.
 #[derive(Clone, Default)]
-pub struct Secrets {
+pub struct JoinSecrets {
     /// Each variable's name and value. No valid value needs quotes in a shell.
     variables: Vec<(String, String)>,
 }
 
-impl Secrets {
+impl JoinSecrets {
     /// Adds the bootstrap token of this flag, which is named without dashes.
     ///
     /// # Errors

@@ -12,7 +12,7 @@ use tokio::process::Command;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::line::Line;
-use crate::driver::{Known, Program};
+use crate::driver::{Known, KubeadmProgram};
 
 mod line;
 pub mod real;
@@ -51,7 +51,7 @@ pub async fn choose_route(kubeadm: &Path, arguments: &[OsString]) -> Result<Rout
         return Ok(Route::Kubeadm);
     }
 
-    let known = Program::inspect(kubeadm).await?.known;
+    let known = KubeadmProgram::inspect(kubeadm).await?.known;
     // These are the parts that `runner kubeadm-join` runs or prints.
     if known.etcd_phases().iter().all(|phase| line.skips(phase)) {
         return Ok(Route::Kubeadm);

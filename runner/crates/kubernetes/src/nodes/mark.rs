@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::facts::taints;
 use crate::names::CONTROL_PLANE;
-use crate::{Api, ApiError, Change};
+use crate::{Api, ApiError, ObjectChange};
 
 /// kubeadm's constants.LabelExcludeFromExternalLB.
 const NOT_BALANCED: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
@@ -60,7 +60,7 @@ async fn add(api: &Api, name: &str, labels: &[&str], taints: &[Taint]) -> Result
             Err(error) => return Err(error),
         };
         let Some(change) = change(&node, labels, taints) else { return Ok(Marked::Before) };
-        match api.patch::<Node, _>(None, name, Change::Merge(change)).await {
+        match api.patch::<Node, _>(None, name, ObjectChange::Merge(change)).await {
             Ok(_) => return Ok(Marked::Now),
             Err(error @ ApiError::Conflict { .. }) => last = Some(error),
             Err(error) => return Err(error),

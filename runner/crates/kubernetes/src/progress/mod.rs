@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use super::{Api, ApiError, Change, Names, WarningLog};
+use super::{Api, ApiError, Names, ObjectChange, WarningLog};
 pub use entry::ProgressEntry;
 use run_progress::RunProgress;
 use runner_core::clock;
@@ -246,7 +246,7 @@ impl Writer {
     async fn patch_entry(&self, value: Option<&str>) -> Result<(), ApiError> {
         let change = json!({ "data": { &self.shared.node: value.map_or(Value::Null, Value::from) } });
         let place = (Some(self.names.namespace.as_str()), self.names.progress.as_str());
-        self.api.patch::<ConfigMap, _>(place.0, place.1, Change::Merge(change)).await.map(drop)
+        self.api.patch::<ConfigMap, _>(place.0, place.1, ObjectChange::Merge(change)).await.map(drop)
     }
 
     async fn make_map(&self, value: &str) -> Result<(), ApiError> {

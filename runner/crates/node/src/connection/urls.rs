@@ -1,7 +1,6 @@
 //! Checks and completes the URLs of the command line.
 
 use runner_core::Failure;
-use runner_core::url::host;
 
 /// Parses a value of `--endpoints`.
 pub fn endpoint(text: &str, insecure: bool) -> Result<String, Failure> {

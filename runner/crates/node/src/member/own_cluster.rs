@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use runner_core::cluster::{Class, Member, MemberId, MemberList};
-use runner_core::diagnosis::{Command, Encounter, Holdings, Known, Lineage, MemberLog, RecoveryClient, Verdict, decide};
+use runner_core::diagnosis::{
+    ClusterRelation, Command, Encounter, Holdings, Known, Lineage, MemberLog, RecoveryClient, decide,
+};
 use runner_core::pipeline::JournalState;
 use runner_core::terms::Outcome;
 use runner_core::{Failure, message, runner};
@@ -165,14 +167,16 @@ impl NodeMember {
     }
 
     /// Judges the member that answers under the cluster's id. A recovery keeps that id.
-    async fn judge(&self, client: &dyn RecoveryClient, url: &str, answering: MemberId) -> Verdict {
+    async fn judge(&self, client: &dyn RecoveryClient, url: &str, answering: MemberId) -> ClusterRelation {
         // Without data, the node has no side.
-        let Some(holdings) = self.read_holdings() else { return Verdict::Own };
+        let Some(holdings) = self.read_holdings() else { return ClusterRelation::Own };
         let ours = Lineage { member: self.identity.map(|own| own.member_id), ..holdings.lineage };
         if ours.list_members().any(|member| member.id == answering) {
-            return Verdict::Own;
+            return ClusterRelation::Own;
         }
-        Encounter::read(client, &ours, url).await.map_or(Verdict::Unknown, |encounter| decide(Command::Connect, &encounter))
+        Encounter::read(client, &ours, url)
+            .await
+            .map_or(ClusterRelation::Unknown, |encounter| decide(Command::Connect, &encounter))
     }
 
     /// Returns the known endpoints that answer for this cluster: an address may have gone to another one.
@@ -186,8 +190,8 @@ impl NodeMember {
                 match answer {
                     Ok(status) if status.cluster_id != id => {}
                     Ok(status) => match self.judge(&*client, url, status.member_id).await {
-                        Verdict::Own => found.push(url.clone()),
-                        Verdict::Second => parted = Some(("has parted", url.clone())),
+                        ClusterRelation::Own => found.push(url.clone()),
+                        ClusterRelation::Second => parted = Some(("has parted", url.clone())),
                         _ => parted = parted.or(Some(("may have parted", url.clone()))),
                     },
                     Err(error) => errors.push(error),

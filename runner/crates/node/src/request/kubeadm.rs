@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use runner_config::kubeadm::{Documents, NodeDocument, NodeFile, NodeKind, Notice};
+use runner_config::kubeadm::{DocumentNotice, Documents, NodeDocument, NodeFile, NodeKind};
 use runner_core::message::Message;
 use runner_core::{Failure, message, runner};
 use runner_kubeadm::config_map;
@@ -26,7 +26,7 @@ pub struct KubeadmRequest {
     pub kubeadm_defaults: bool,
     pub patches: Option<PathBuf>,
     /// The notices that were printed. A command may read the same documents twice.
-    pub told: Arc<Mutex<Vec<Notice>>>,
+    pub told: Arc<Mutex<Vec<DocumentNotice>>>,
 }
 
 impl KubeadmRequest {
@@ -77,7 +77,7 @@ impl KubeadmRequest {
         };
         if kind == NodeKind::Join {
             let warning = use_config_map(&mut documents, api).await?;
-            documents.notices.extend(warning.map(|text| Notice { text, hints: Vec::new() }));
+            documents.notices.extend(warning.map(|text| DocumentNotice { text, hints: Vec::new() }));
         }
 
         let mut told = self.told.lock();

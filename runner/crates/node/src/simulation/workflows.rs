@@ -8,7 +8,7 @@ use runner_config::policy::{HumanDuration, Watch};
 use runner_core::Failure;
 use runner_core::pipeline::{Interrupt, RunLimits, RunPlan};
 use runner_core::terms::{Outcome, RunKind};
-use runner_core::workflow::{Join, Role};
+use runner_core::workflow::{Join, JoinRole};
 use runner_launch::ExternalConfig;
 use runner_policy::effective::WatchFlags;
 use runner_policy::resumption::GivenPolicy;
@@ -43,7 +43,7 @@ fn make_request(endpoints: Vec<String>) -> ChangeRequest {
 }
 
 /// The member's launcher is external, so that the node has no process, unit or manifest of its own.
-fn prepare_join(host: &TestHost, role: Role) -> Prepared {
+fn prepare_join(host: &TestHost, role: JoinRole) -> Prepared {
     let simulation = &host.simulation;
     let trust = make_request(Vec::new()).cluster.trust.trust(host.defaults());
     let launcher = ExternalConfig { data_dir: host.defaults().data_dir.clone(), ..ExternalConfig::default() };
@@ -69,7 +69,7 @@ fn has_vote(host: &TestHost) -> bool {
 }
 
 async fn join(host: &TestHost) {
-    assert_eq!(prepare_join(host, Role::Voter).execute(host).await, Ok(Outcome::Joined));
+    assert_eq!(prepare_join(host, JoinRole::Voter).execute(host).await, Ok(Outcome::Joined));
 }
 
 /// Names no endpoint, so the node's journal has to lead to the cluster.
@@ -108,7 +108,7 @@ fn a_killed_join_is_resumed_from_its_journal() {
 #[test]
 fn a_join_that_could_not_be_resumed_does_not_begin() {
     let host = TestHost::new();
-    let mut prepared = prepare_join(&host, Role::Voter);
+    let mut prepared = prepare_join(&host, JoinRole::Voter);
     prepared.setup.run.kubeconfig = Some(host.folder.path().join(OsStr::from_bytes(b"caf\xe9.conf")));
 
     let ended = virtually(prepared.execute(&host));
@@ -162,7 +162,7 @@ fn a_watcher_gives_a_lost_voters_place_to_the_standby() {
     let cluster = WatchedCluster::new(request.prepare(&host).unwrap(), &host).unwrap();
 
     let crashed_at = virtually(async {
-        assert_eq!(prepare_join(&host, Role::Standby).execute(&host).await, Ok(Outcome::StandingBy));
+        assert_eq!(prepare_join(&host, JoinRole::Standby).execute(&host).await, Ok(Outcome::StandingBy));
         host.simulation.incident(Incident::Crash(lost.clone()));
         let crashed_at = host.simulation.elapsed();
 

@@ -13,7 +13,7 @@ use crate::member::setup::MemberSetup;
 /// An unfinished run of this node.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Run {
+pub struct UnfinishedRun {
     pub member: String,
     pub run: String,
     pub is_recovery: bool,
@@ -32,7 +32,7 @@ pub struct ReplacedMember {
     successor: MemberId,
 }
 
-impl Run {
+impl UnfinishedRun {
     /// Returns the warning about a replacement that has left both members in this cluster.
     pub fn warn_of_replacement(&self, view: &View) -> Option<Finding> {
         let replaced = self.replaces.as_ref()?;
@@ -61,14 +61,14 @@ fn find_replaced_member(state: &JournalState) -> Option<ReplacedMember> {
 }
 
 /// Returns this node's unfinished recoveries and the joins that no process is working on, and the errors of journals that cannot be read.
-pub fn find_unfinished(folder: &StateDir) -> (Vec<Run>, Vec<Failure>) {
+pub fn find_unfinished(folder: &StateDir) -> (Vec<UnfinishedRun>, Vec<Failure>) {
     let mut found = Vec::new();
     let mut unreadable = Vec::new();
     for name in folder.members() {
         match folder.member(&name).peek() {
             Ok(Some(seen)) if !seen.busy && seen.state.unfinished() => {
                 let replaces = find_replaced_member(&seen.state);
-                found.extend(seen.state.begun.map(|begun| Run {
+                found.extend(seen.state.begun.map(|begun| UnfinishedRun {
                     member: name,
                     run: begun.plan.run,
                     is_recovery: false,
@@ -81,9 +81,12 @@ pub fn find_unfinished(folder: &StateDir) -> (Vec<Run>, Vec<Failure>) {
     }
     for name in folder.members_with_recoveries() {
         match Recovery::find_unfinished(folder.member(&name).folder()) {
-            Ok(recovery) => {
-                found.extend(recovery.map(|it| Run { member: name, run: it.plan.run, is_recovery: true, replaces: None }))
-            }
+            Ok(recovery) => found.extend(recovery.map(|it| UnfinishedRun {
+                member: name,
+                run: it.plan.run,
+                is_recovery: true,
+                replaces: None,
+            })),
             Err(failure) => unreadable.push(failure),
         }
     }

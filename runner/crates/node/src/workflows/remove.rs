@@ -1,7 +1,7 @@
 //! Removes a member of a cluster, from any machine.
 
 use runner_core::cluster::View;
-use runner_core::cluster::oracle::{Change, Situation};
+use runner_core::cluster::oracle::{MemberChange, Situation};
 use runner_core::diagnosis::{Links, OldMembers, RecoveryClient, describe_old, explain_refused_removal};
 use runner_core::pipeline::{RunPlan, find_member, is_listed, observe_led};
 use runner_core::policy::change::ChangeKind;
@@ -103,7 +103,7 @@ async fn remove_seen(
         host.bind_commands(&mut refusal, &cluster.endpoints, &cluster.trust);
         return Err(refusal);
     }
-    let forecast = Links::observe(&*client, view).await.forecast(&Situation::of(view), &Change::Remove(id));
+    let forecast = Links::observe(&*client, view).await.forecast(&Situation::of(view), &MemberChange::Remove(id));
     let label = seen.member.label();
     let condition = choose_removal_condition(&*client, view, seen).await;
 

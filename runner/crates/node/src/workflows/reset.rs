@@ -2,7 +2,7 @@
 //! member in the cluster's member list if the node is not registered yet.
 
 use async_trait::async_trait;
-use runner_core::pipeline::close::{NodeFiles, Notice, was_reset};
+use runner_core::pipeline::close::{ClosingNotice, NodeFiles, was_reset};
 use runner_core::pipeline::{JournalState, Operation};
 use runner_core::ports::{Discard, Identity};
 use runner_core::terms::Outcome;
@@ -38,10 +38,10 @@ impl NodeFiles for RunFiles<'_> {
     }
 }
 
-pub(crate) fn print_notice(host: &dyn Host, notice: Notice) {
+pub(crate) fn print_notice(host: &dyn Host, notice: ClosingNotice) {
     match notice {
-        Notice::Info(text) => host.say(&text),
-        Notice::Warning(text) => host.warn(&text),
+        ClosingNotice::Info(text) => host.say(&text),
+        ClosingNotice::Warning(text) => host.warn(&text),
     }
 }
 

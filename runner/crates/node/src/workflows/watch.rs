@@ -18,7 +18,8 @@ use runner_policy::rehearsal::Stage;
 use runner_policy::set::Files;
 use runner_tls::pki;
 use runner_watch::{
-    Connection, Host as _, Overload, Policy, Rehearsal, Run, Task, Wanted, WatchEvent, WatchSettings, watch,
+    ClusterAccess, CurrentPolicy, Overload, PlannedRun, RepairOutlook, Task, Wanted, WatchEvent, WatchHost as _,
+    WatchSettings, watch,
 };
 use tokio::time::{sleep, timeout};
 
@@ -52,7 +53,7 @@ pub trait WatchReport: Sync {
 
 /// A cluster that is to be watched, under its first policy.
 pub struct WatchedCluster {
-    policy: Policy<ManagedCluster>,
+    policy: CurrentPolicy<ManagedCluster>,
 }
 
 /// What the watcher's controller calls.
@@ -97,7 +98,7 @@ impl WatchedCluster {
 impl NodeWatcher<'_> {
     /// Finds the cluster and creates its client. Waits for an API server that is away. For a cluster of a list it also
     /// waits for usable certificates: one that has expired must not keep the watcher from all the other clusters.
-    async fn find(&self, cluster: &mut ManagedCluster) -> Result<Connection, Failure> {
+    async fn find(&self, cluster: &mut ManagedCluster) -> Result<ClusterAccess, Failure> {
         let mut told = None;
         loop {
             // The client comes first, so that the metrics show an expired certificate in any case.
@@ -131,7 +132,7 @@ impl NodeWatcher<'_> {
     }
 }
 
-impl runner_watch::Host for NodeWatcher<'_> {
+impl runner_watch::WatchHost for NodeWatcher<'_> {
     type Rules = ManagedCluster;
 
     fn get_name(&self) -> Option<&str> {
@@ -150,11 +151,11 @@ impl runner_watch::Host for NodeWatcher<'_> {
         &*self.outside_renderer
     }
 
-    fn connect(&self) -> Result<Connection, Failure> {
+    fn connect(&self) -> Result<ClusterAccess, Failure> {
         self.report.report_certificate_expiry(self.trust.cert.as_deref().and_then(|path| pki::end_of(path).ok()));
         let client = self.trust.connect(self.host)?;
         let nobody = LockHolder { prefix: Some(self.host.defaults().lock_prefix.clone()), ..LockHolder::default() };
-        Ok(Connection {
+        Ok(ClusterAccess {
             lock: self.host.get_backend().create_lock(&client, nobody),
             cluster: client.cluster.clone(),
             records: client.cluster,
@@ -171,7 +172,7 @@ impl runner_watch::Host for NodeWatcher<'_> {
         before: &ManagedCluster,
         stored: &[StoredEntry],
         is_forced: bool,
-    ) -> Result<Option<Policy<ManagedCluster>>, Failure> {
+    ) -> Result<Option<CurrentPolicy<ManagedCluster>>, Failure> {
         let progress = |text: &str| self.host.report_progress(text);
         let files = if is_forced { Files::Read } else { Files::ReadIfChanged };
         let Some(today) = Box::pin(before.refresh(stored, files, &progress)).await? else { return Ok(None) };
@@ -186,8 +187,8 @@ impl runner_watch::Host for NodeWatcher<'_> {
         cluster.get_limits()
     }
 
-    async fn execute(&self, cluster: &ManagedCluster, run: Run) -> Result<Outcome, Failure> {
-        let Run { plan, task, interrupt } = run;
+    async fn execute(&self, cluster: &ManagedCluster, run: PlannedRun) -> Result<Outcome, Failure> {
+        let PlannedRun { plan, task, interrupt } = run;
         let execute = async {
             match task {
                 Task::Promote(promotion, consent) => {
@@ -207,7 +208,13 @@ impl runner_watch::Host for NodeWatcher<'_> {
         Ok(Arc::new(loaded.map_err(|failure| failure.problem)?))
     }
 
-    async fn rehearse(&self, cluster: &ManagedCluster, client: &dyn Cluster, view: &View, keys: &PolicyKeys) -> Rehearsal {
+    async fn rehearse(
+        &self,
+        cluster: &ManagedCluster,
+        client: &dyn Cluster,
+        view: &View,
+        keys: &PolicyKeys,
+    ) -> RepairOutlook {
         let _turn = REHEARSAL_TURN.lock().await;
         let stage = Stage { client, view, keys, set: &cluster.policies, is_quick: false, at: None };
         let rehearsal = stage.rehearse(|| cluster.open_site(view.endpoints(), self.host), self.host.defaults()).await;
@@ -219,7 +226,7 @@ impl runner_watch::Host for NodeWatcher<'_> {
             .filter(|(_, is_refused)| *is_refused)
             .map(|(text, _)| Message::from(text));
         let left_out = rehearsal.left_out.iter().map(|problem| message!("a plugin is left out: {}", problem.message));
-        Rehearsal {
+        RepairOutlook {
             answers: [InitiatorKind::Operator, InitiatorKind::Watcher].into_iter().filter_map(answer).collect(),
             obstacles: refusals.chain(left_out).collect(),
             unusable: rehearsal.unusable.first().cloned(),
@@ -228,7 +235,7 @@ impl runner_watch::Host for NodeWatcher<'_> {
 }
 
 /// Returns the policy as the watcher needs it. Fails if this cluster's watcher cannot work under that policy.
-fn describe_policy(cluster: ManagedCluster) -> Result<Policy<ManagedCluster>, Failure> {
+fn describe_policy(cluster: ManagedCluster) -> Result<CurrentPolicy<ManagedCluster>, Failure> {
     let set = &cluster.policies;
     set.check_watchable(cluster.kubernetes.is_some())?;
     let watch = set.watch.clone();
@@ -239,7 +246,7 @@ fn describe_policy(cluster: ManagedCluster) -> Result<Policy<ManagedCluster>, Fa
         max_lag: set.limits.gate.max_lag,
         stall: set.limits.timeouts.stall,
     };
-    Ok(Policy {
+    Ok(CurrentPolicy {
         settings: WatchSettings {
             wanted,
             remove_unstarted: watch.remove_unstarted.map(|time| time.0),

@@ -19,7 +19,7 @@ use runner_launch::{KUBELET_CONFIG, StaticPodConfig, UNIT_DIR};
 use runner_tls::pki::{GivenFiles, Layout};
 
 use self::node::FromKubeadm;
-use crate::distribution::Distribution;
+use crate::distribution::Edition;
 
 pub mod documents;
 mod node;
@@ -88,7 +88,7 @@ pub struct Defaults {
     /// The values of a kubeadm document for this node.
     pub node: FromKubeadm,
     /// The program, with its built-in profile and plugins.
-    pub distribution: Distribution,
+    pub distribution: Edition,
     /// The active profile. The values above already include it.
     pub profile: Option<Arc<ProfileFile>>,
 }
@@ -136,7 +136,7 @@ impl Defaults {
             backup: None,
             watch: Watch::default(),
             node: FromKubeadm::default(),
-            distribution: Distribution::runner(),
+            distribution: Edition::runner(),
             profile: None,
         }
     }

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use runner_core::cluster::{Member, MemberList};
 use runner_core::code::Code;
-use runner_core::diagnosis::{Command, Lineage, RecoveryClient, Survey, Verdict, decide, make_entry};
+use runner_core::diagnosis::{ClusterRelation, Command, Lineage, RecoveryClient, Survey, decide, make_entry};
 use runner_core::pipeline::RunPlan;
 use runner_core::{Failure, message, runner};
 use runner_database::stored;
@@ -49,7 +49,7 @@ impl EarlierCluster<'_> {
         let ours = Lineage { member: own, ..Lineage::from(restored) };
         for witness in &survey.witnesses {
             let encounter = survey.meet(self.client, Command::StartRestored, &ours, witness).await;
-            if let Verdict::Refuse(_) = decide(Command::StartRestored, &encounter) {
+            if let ClusterRelation::Refuse(_) = decide(Command::StartRestored, &encounter) {
                 return Err(refuse_beside_quorum(&plan.name, &witness.url));
             }
         }

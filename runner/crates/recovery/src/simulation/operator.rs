@@ -19,7 +19,7 @@ use tokio::sync::Notify;
 use super::client::Client;
 use super::node::{HICCUP, SimulatedNode};
 use super::world::{Process, World, make_member};
-use crate::{Clues, GivenPrograms, Host, LocalMember, Proposal, Recovery, RecoveryJournal, Request, Snapshot};
+use crate::{Clues, GivenPrograms, LocalMember, Proposal, Recovery, RecoveryHost, RecoveryJournal, Request, Snapshot};
 
 const BUMP: u64 = 1_000_000_000;
 const MAX_COMMANDS: usize = 12;
@@ -38,7 +38,7 @@ pub(super) struct Operator {
 
 struct Unheard;
 
-impl Host for Unheard {
+impl RecoveryHost for Unheard {
     fn begin_step(&self, _: Step, _: &str) {}
 
     fn warn(&self, _: &Message) {}

@@ -101,7 +101,7 @@ pub(super) enum Process {
 }
 
 #[derive(Default)]
-pub(super) struct Host {
+pub(super) struct SimulatedHost {
     pub(super) data: Option<Data>,
     pub(super) is_damaged: bool,
     pub(super) process: Process,
@@ -118,7 +118,7 @@ pub(super) struct Host {
 
 #[derive(Default)]
 pub(super) struct State {
-    pub(super) hosts: Vec<Host>,
+    pub(super) hosts: Vec<SimulatedHost>,
     pub(super) snapshot: Option<Data>,
     pub(super) has_etcdutl: bool,
     /// Hides from the guards all that they could not see before: snapshots' members, and members that tell nothing.
@@ -262,15 +262,19 @@ impl World {
             origins: Vec::new(),
             cleaned: Vec::new(),
         };
-        let make_host = |host, writes, process| Host { data: Some(make_data(host, writes)), process, ..Host::default() };
+        let make_host = |host, writes, process| SimulatedHost {
+            data: Some(make_data(host, writes)),
+            process,
+            ..SimulatedHost::default()
+        };
 
         let mut hosts = vec![match scene.own {
             Own::Running => make_host(0, usual, Process::Serving),
             Own::Restarted => make_host(0, usual, Process::Waiting),
             Own::Stopped => make_host(0, usual, Process::Stopped),
             Own::Stale => make_host(0, stale, Process::Stopped),
-            Own::Damaged => Host { is_damaged: true, ..make_host(0, usual, Process::Stopped) },
-            Own::Gone => Host::default(),
+            Own::Damaged => SimulatedHost { is_damaged: true, ..make_host(0, usual, Process::Stopped) },
+            Own::Gone => SimulatedHost::default(),
         }];
         hosts.extend(others.iter().zip(1..).map(|(other, host)| match other {
             Other::Working => make_host(host, usual, Process::Serving),
@@ -278,9 +282,9 @@ impl World {
             Other::Behind => make_host(host, stale, Process::Serving),
             Other::Restarted => make_host(host, usual, Process::Waiting),
             Other::RestartedAhead => make_host(host, ahead, Process::Waiting),
-            Other::AheadWithLogin => Host { asks_for_login: true, ..make_host(host, ahead, Process::Serving) },
-            Other::CutOff => Host { is_cut_off: true, ..make_host(host, ahead, Process::Serving) },
-            Other::Gone => Host { is_cut_off: true, ..Host::default() },
+            Other::AheadWithLogin => SimulatedHost { asks_for_login: true, ..make_host(host, ahead, Process::Serving) },
+            Other::CutOff => SimulatedHost { is_cut_off: true, ..make_host(host, ahead, Process::Serving) },
+            Other::Gone => SimulatedHost { is_cut_off: true, ..SimulatedHost::default() },
         }));
 
         let mut state =

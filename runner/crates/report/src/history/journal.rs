@@ -8,18 +8,18 @@ use runner_core::pipeline::{Beginning, Journal, JournalState, RunPlan};
 use runner_core::terms::Outcome;
 use runner_core::workflow::Join;
 
-use super::Run;
+use super::PastRun;
 use super::stored::StoredRecord;
 use crate::record::summary::convert_members;
 
 /// Returns the journal's run, or `None` if none has begun.
-pub(super) fn list_run(path: &Path) -> io::Result<Option<Run>> {
+pub(super) fn list_run(path: &Path) -> io::Result<Option<PastRun>> {
     let Some(peeked) = Journal::peek(path).map_err(io::Error::other)? else { return Ok(None) };
     let state = &peeked.state;
     let Some(Beginning { plan, join, .. }) = &state.begun else { return Ok(None) };
     // Nothing can resume a run whose member has left.
     let unfinished = state.unfinished() && path.ends_with("journal");
-    Ok(Some(Run {
+    Ok(Some(PastRun {
         run: plan.run.clone(),
         started: parse_start_time(&plan.run),
         operation: name_operation(plan, join, state).to_owned(),
@@ -28,7 +28,7 @@ pub(super) fn list_run(path: &Path) -> io::Result<Option<Run>> {
         unfinished,
         running: unfinished && peeked.busy,
         journal: Some(path.to_owned()),
-        ..Run::default()
+        ..PastRun::default()
     }))
 }
 

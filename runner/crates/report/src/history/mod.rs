@@ -1,6 +1,6 @@
 //! The runs that have left files in a node's state folder, and the HTML page of one of them.
 //!
-//! Each kind of file has a function that turns it into a [`Run`]; `read_file` chooses it by the
+//! Each kind of file has a function that turns it into a [`PastRun`]; `read_file` chooses it by the
 //! file's name.
 
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ pub const EARLIER_PART_SUFFIX: &str = ".earlier.json";
 #[derive(Debug, Default)]
 pub struct History {
     /// The runs, oldest first.
-    pub runs: Vec<Run>,
+    pub runs: Vec<PastRun>,
     /// A sentence for each file or folder that could not be read.
     pub warnings: Vec<String>,
 }
@@ -37,7 +37,7 @@ pub struct History {
 /// One run in the list. Its words are texts, because a later release may have written them.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Run {
+pub struct PastRun {
     /// The run's id.
     pub run: String,
     /// When it began.
@@ -84,7 +84,7 @@ impl History {
     ///
     /// # Errors
     /// Fails if there is no such run, or more than one.
-    pub fn find(&self, id: Option<&str>) -> Result<&Run, Problem> {
+    pub fn find(&self, id: Option<&str>) -> Result<&PastRun, Problem> {
         let Some(id) = id else {
             let problem = || Problem::new("this node has no runs").hint("pass the --state-dir that they were made with");
             return self.runs.last().ok_or_else(problem);
@@ -92,7 +92,7 @@ impl History {
         if let Some(run) = self.runs.iter().rfind(|run| run.run == id) {
             return Ok(run);
         }
-        let matches: Vec<&Run> = self.runs.iter().filter(|run| run.run.starts_with(id)).collect();
+        let matches: Vec<&PastRun> = self.runs.iter().filter(|run| run.run.starts_with(id)).collect();
         match matches.as_slice() {
             [run] => Ok(run),
             [first, .., last] if matches.iter().all(|run| run.run == first.run) => Ok(last),
@@ -112,7 +112,7 @@ impl History {
             warn(folder, error);
             Vec::new()
         });
-        let mut runs: BTreeMap<String, Run> = BTreeMap::new();
+        let mut runs: BTreeMap<String, PastRun> = BTreeMap::new();
         for file in files {
             match read_file(&file) {
                 Ok(Some(run)) if file.to_string_lossy().ends_with(EARLIER_PART_SUFFIX) => self.runs.push(run),
@@ -131,7 +131,7 @@ impl History {
     }
 }
 
-impl Run {
+impl PastRun {
     /// Returns the outcome, and says so if the run is not over.
     pub fn describe_outcome(&self) -> String {
         match &self.outcome {
@@ -182,7 +182,7 @@ impl Run {
 }
 
 /// Returns the run that a file tells of, or `None` if it is another kind of file.
-fn read_file(path: &Path) -> io::Result<Option<Run>> {
+fn read_file(path: &Path) -> io::Result<Option<PastRun>> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let read = if name.starts_with("run-") && name.ends_with(".json") {
         stored::list_run

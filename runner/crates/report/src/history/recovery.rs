@@ -6,7 +6,7 @@ use std::path::Path;
 use runner_core::cluster::MemberList;
 use runner_recovery::Recovery;
 
-use super::Run;
+use super::PastRun;
 use super::stored::StoredRecord;
 use crate::record::summary::convert_members;
 
@@ -16,12 +16,12 @@ fn find_outcome(recovery: &Recovery) -> Option<String> {
     recovery.phase.to_outcome().map(|outcome| outcome.to_string())
 }
 
-pub(super) fn list_run(path: &Path) -> io::Result<Option<Run>> {
+pub(super) fn list_run(path: &Path) -> io::Result<Option<PastRun>> {
     let recovery = read(path)?;
     let outcome = find_outcome(&recovery);
     let is_finished = outcome.is_some();
     let duration = recovery.updated_at.duration_since(recovery.started_at).as_millis();
-    Ok(Some(Run {
+    Ok(Some(PastRun {
         run: recovery.plan.run,
         started: Some(recovery.started_at),
         operation: OPERATION.to_owned(),
@@ -30,7 +30,7 @@ pub(super) fn list_run(path: &Path) -> io::Result<Option<Run>> {
         unfinished: !is_finished,
         duration_ms: u64::try_from(duration).ok().filter(|_| is_finished),
         record: Some(path.to_owned()),
-        ..Run::default()
+        ..PastRun::default()
     }))
 }
 

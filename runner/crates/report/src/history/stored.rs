@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use runner_core::user_file;
 use serde::Deserialize;
 
-use super::{MAX_FILE_SIZE, Run};
+use super::{MAX_FILE_SIZE, PastRun};
 use crate::record::summary::{LagSample, Summary};
 
 #[derive(Debug, Default, Deserialize)]
@@ -78,11 +78,11 @@ pub(crate) struct LastSample {
 #[derive(Debug, Deserialize)]
 pub(crate) struct Plugin {
     pub(crate) digest: Option<String>,
-    pub(crate) verdicts: Vec<Verdict>,
+    pub(crate) verdicts: Vec<StoredVerdict>,
 }
 
 #[derive(Debug, Deserialize)]
-pub(crate) struct Verdict {
+pub(crate) struct StoredVerdict {
     pub(crate) verdict: String,
     pub(crate) would: Option<String>,
     pub(crate) reason: String,
@@ -104,7 +104,7 @@ impl StoredRecord {
     }
 }
 
-impl Verdict {
+impl StoredVerdict {
     /// Returns the verdict, or for a monitored plugin the one that it would have been.
     pub(crate) fn describe(&self) -> String {
         self.would.as_ref().map_or_else(|| self.verdict.clone(), |would| format!("would {would}"))
@@ -112,11 +112,11 @@ impl Verdict {
 }
 
 /// Returns the record's run.
-pub(super) fn list_run(path: &Path) -> io::Result<Option<Run>> {
+pub(super) fn list_run(path: &Path) -> io::Result<Option<PastRun>> {
     let record = StoredRecord::read(path)?;
     let is_replacement =
         record.summary.change.as_deref() == Some("replace") && matches!(record.operation.as_str(), "join" | "promote");
-    Ok(Some(Run {
+    Ok(Some(PastRun {
         run: record.run,
         started: record.started,
         operation: if is_replacement { "replace".to_owned() } else { record.operation },
@@ -124,6 +124,6 @@ pub(super) fn list_run(path: &Path) -> io::Result<Option<Run>> {
         outcome: record.outcome,
         duration_ms: record.duration_ms,
         record: Some(path.to_owned()),
-        ..Run::default()
+        ..PastRun::default()
     }))
 }

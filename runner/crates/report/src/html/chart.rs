@@ -8,7 +8,7 @@ use runner_core::text::one_line;
 
 use super::text::clean;
 use super::{choose_tone, format_millis, measure_offset};
-use crate::history::stored::{StoredRecord, Verdict};
+use crate::history::stored::{StoredRecord, StoredVerdict};
 use crate::record::summary::GateLimits;
 
 const WIDTH: f64 = 860.0;
@@ -32,7 +32,7 @@ struct Scale {
 }
 
 /// The verdicts of one kind from one plugin, by their label.
-type Lanes<'a> = BTreeMap<(&'a str, String), Vec<&'a Verdict>>;
+type Lanes<'a> = BTreeMap<(&'a str, String), Vec<&'a StoredVerdict>>;
 
 pub(super) fn render(record: &StoredRecord) -> Markup {
     let Some(last) = record.lag_samples.last().map(|sample| sample.lag).or(record.sync.as_ref().map(|sync| sync.lag)) else {
@@ -110,7 +110,7 @@ fn render_axes(scale: &Scale) -> Markup {
 
 /// Returns the verdicts that were given during a sync. Those of the checks and the notifiers lie outside the chart.
 fn collect_lanes(record: &StoredRecord) -> Lanes<'_> {
-    let is_during_sync = |verdict: &Verdict| {
+    let is_during_sync = |verdict: &StoredVerdict| {
         record.steps.iter().rfind(|step| step.started <= verdict.first).is_some_and(|step| step.name == "sync")
     };
     let mut lanes = Lanes::new();

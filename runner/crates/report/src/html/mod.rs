@@ -10,7 +10,7 @@ use runner_core::terms::{Outcome, Word as _};
 use runner_core::{Problem, human};
 
 use self::text::{show, show_with_code};
-use crate::history::Run;
+use crate::history::PastRun;
 use crate::history::stored::StoredRecord;
 
 mod chart;
@@ -28,7 +28,7 @@ const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'unsafe-inl
 ///
 /// # Errors
 /// Fails if the run's files cannot be read.
-pub fn render_page(run: &Run, program: &str) -> Result<String, Problem> {
+pub fn render_page(run: &PastRun, program: &str) -> Result<String, Problem> {
     let record = run.read_details()?;
     let title = describe_change(run, &record);
     let page = html! {
@@ -56,14 +56,14 @@ pub fn render_page(run: &Run, program: &str) -> Result<String, Problem> {
     Ok(page.into_string())
 }
 
-fn describe_change(run: &Run, record: &StoredRecord) -> String {
+fn describe_change(run: &PastRun, record: &StoredRecord) -> String {
     match record.summary.leaving.as_ref().filter(|_| run.operation == "replace") {
         Some(old) => format!("replace {old} with {}", run.member),
         None => format!("{} {}", run.operation, run.member),
     }
 }
 
-fn render_header(run: &Run, record: &StoredRecord) -> Markup {
+fn render_header(run: &PastRun, record: &StoredRecord) -> Markup {
     let is_current = record.outcome == run.outcome && !run.running;
     let tone = match run.outcome.as_deref().and_then(Outcome::from_name) {
         Some(outcome) if outcome.exit_status() == 0 => "good",
@@ -100,7 +100,7 @@ fn render_header(run: &Run, record: &StoredRecord) -> Markup {
 }
 
 /// Says which part of the run the page cannot show.
-fn describe_gap(run: &Run, is_current: bool) -> Option<&'static str> {
+fn describe_gap(run: &PastRun, is_current: bool) -> Option<&'static str> {
     match run.operation.as_str() {
         _ if run.running => Some("This run is going on. Its steps are recorded when it ends."),
         "init" | "start" => None,

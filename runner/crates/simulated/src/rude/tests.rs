@@ -1,7 +1,7 @@
 //! The judge of rude schedules rejects a broken world for each of its rules.
 
 use runner_core::Problem;
-use runner_core::workflow::Role;
+use runner_core::workflow::JoinRole;
 
 use super::*;
 
@@ -11,7 +11,7 @@ const CALM: Rude =
 /// Returns a world in which the run's learner runs, after these incidents.
 fn with_learner(incidents: &[Incident]) -> World {
     let mut world = CALM.world(false);
-    world.join_mut().role = Role::Standby;
+    world.join_mut().role = JoinRole::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
     incidents.iter().for_each(|incident| world.simulation.incident(incident.clone()));
     world.wait(Duration::from_secs(10));

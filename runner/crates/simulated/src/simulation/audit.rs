@@ -2,7 +2,7 @@
 
 use super::members::{Progress, Proposal};
 use super::state::State;
-use runner_core::cluster::oracle::Change;
+use runner_core::cluster::oracle::MemberChange;
 
 impl State {
     /// Handles the runner's request, and notes the harm that it does. Only what happened after its
@@ -18,10 +18,10 @@ impl State {
         progress
     }
 
-    fn foresee_harm(&self, change: &Change) -> Option<&'static str> {
+    fn foresee_harm(&self, change: &MemberChange) -> Option<&'static str> {
         match change {
-            Change::Remove(id) if self.leader == Some(*id) => Some("removed the leader, which costs an election"),
-            Change::Promote(id) => {
+            MemberChange::Remove(id) if self.leader == Some(*id) => Some("removed the leader, which costs an election"),
+            MemberChange::Promote(id) => {
                 let leader = self.node_of(self.leader?)?;
                 match self.node_of(*id).filter(|learner| self.linked(leader, *learner)) {
                     None => Some("gave a vote to a learner that acknowledges nothing"),

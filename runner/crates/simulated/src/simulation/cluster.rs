@@ -16,7 +16,7 @@ use super::members::{Entry, Progress, Proposal};
 use super::state::State;
 use super::{By, Shared};
 use jiff::Timestamp;
-use runner_core::cluster::oracle::Change;
+use runner_core::cluster::oracle::MemberChange;
 use runner_core::cluster::{AlarmKind, Cluster, Member, MemberId, MemberList, MemberMetrics, MemberStatus, Reason, Result};
 
 /// The simulated cluster as the runner calls it.
@@ -51,7 +51,7 @@ impl SimulatedCluster {
     }
 
     /// Makes one call that changes the member list.
-    async fn change(&self, op: Op, endpoint: &str, change: Change) -> Result<MemberId> {
+    async fn change(&self, op: Op, endpoint: &str, change: MemberChange) -> Result<MemberId> {
         let proposal = Proposal { change, by: By::Runner };
         let mut ticket = None;
         self.caller
@@ -127,15 +127,15 @@ impl Cluster for SimulatedCluster {
     }
 
     async fn add_learner(&self, endpoint: &str, peer_urls: &[String]) -> Result<MemberId> {
-        self.change(Op::AddLearner, endpoint, Change::AddLearner(peer_urls.to_vec())).await
+        self.change(Op::AddLearner, endpoint, MemberChange::AddLearner(peer_urls.to_vec())).await
     }
 
     async fn promote(&self, endpoint: &str, id: MemberId) -> Result<()> {
-        self.change(Op::Promote, endpoint, Change::Promote(id)).await.map(drop)
+        self.change(Op::Promote, endpoint, MemberChange::Promote(id)).await.map(drop)
     }
 
     async fn remove(&self, endpoint: &str, id: MemberId) -> Result<()> {
-        self.change(Op::Remove, endpoint, Change::Remove(id)).await.map(drop)
+        self.change(Op::Remove, endpoint, MemberChange::Remove(id)).await.map(drop)
     }
 
     async fn move_leader(&self, endpoint: &str, to: MemberId) -> Result<()> {

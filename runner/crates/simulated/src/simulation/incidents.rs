@@ -4,7 +4,7 @@ use super::faults::Incident;
 use super::members::{Progress, Proposal};
 use super::state::{Pending, State};
 use super::{By, MutationKind};
-use runner_core::cluster::oracle::Change;
+use runner_core::cluster::oracle::MemberChange;
 use runner_core::cluster::{Alarm, MemberId};
 use runner_core::ports::DataDir;
 
@@ -73,16 +73,16 @@ impl State {
             Incident::RivalAdds => {
                 self.tickets += 1;
                 let url = self.settings.peer_url(&format!("rival-{}", self.tickets));
-                self.rival(Change::AddLearner(vec![url]));
+                self.rival(MemberChange::AddLearner(vec![url]));
             }
             Incident::RivalRemoves => {
                 let learner = self.ours().filter(|id| self.entry(*id).is_some_and(|e| e.member.learner));
-                learner.into_iter().for_each(|id| self.rival(Change::Remove(id)));
+                learner.into_iter().for_each(|id| self.rival(MemberChange::Remove(id)));
             }
-            Incident::RivalPromotes => self.ours().into_iter().for_each(|id| self.rival(Change::Promote(id))),
+            Incident::RivalPromotes => self.ours().into_iter().for_each(|id| self.rival(MemberChange::Promote(id))),
             Incident::TakesUrlOf(name) => {
                 let url = self.settings.peer_url(&name);
-                self.rival(Change::AddLearner(vec![url]));
+                self.rival(MemberChange::AddLearner(vec![url]));
             }
             Incident::Wipe(name) => {
                 for node in self.node_named(&name).into_iter().collect::<Vec<_>>() {
@@ -154,7 +154,7 @@ impl State {
     fn rejoin(&mut self, node: usize) {
         let urls = self.nodes[node].peer_urls.clone();
         if let Some(id) = self.entries.iter().find(|e| e.member.has_peer_urls(&urls)).map(|e| e.member.id) {
-            self.rival(Change::Remove(id));
+            self.rival(MemberChange::Remove(id));
             if self.entry(id).is_some() {
                 return;
             }
@@ -162,7 +162,7 @@ impl State {
         self.power_off(node, None);
         self.nodes[node].set_data_dir(DataDir::Absent);
         let before: Vec<MemberId> = self.entries.iter().map(|e| e.member.id).collect();
-        self.rival(Change::AddVoter(urls));
+        self.rival(MemberChange::AddVoter(urls));
         let (index, name, size) = (self.index, self.nodes[node].name.clone(), self.db_size());
         let Some(entry) = self.entries.iter_mut().find(|e| !before.contains(&e.member.id)) else { return };
         let id = entry.member.id;
@@ -184,7 +184,7 @@ impl State {
     }
 
     /// Another operator asks the leader for a change.
-    fn rival(&mut self, change: Change) {
+    fn rival(&mut self, change: MemberChange) {
         let Some(leader) = self.leader.and_then(|id| self.node_of(id)).filter(|_| self.healthy) else { return };
         let done: Progress = self.arrive(leader, &Proposal { change, by: By::OtherOperator });
         self.note(|| format!("the rival got {done:?}"));

@@ -9,7 +9,7 @@ use super::answers::{TIMED_OUT_LEADER, words};
 use super::node::Node;
 use super::state::{Pending, State};
 use super::{By, Mutation, MutationKind};
-use runner_core::cluster::oracle::{Answer, Change, Link, Peer, Situation, judge};
+use runner_core::cluster::oracle::{Link, MemberChange, Peer, Prediction, Situation, judge};
 use runner_core::cluster::{Member, MemberId, Reason};
 
 /// An entry of the member list, with what the leader knows of the member.
@@ -28,7 +28,7 @@ pub(super) struct Entry {
 /// A change of the member list, and who wants it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Proposal {
-    pub(super) change: Change,
+    pub(super) change: MemberChange,
     pub(super) by: By,
 }
 
@@ -92,14 +92,14 @@ impl State {
     }
 
     /// Checks what the member that was asked refuses before anything goes into the log.
-    fn judge(&self, node: usize, change: &Change) -> Result<(), Progress> {
+    fn judge(&self, node: usize, change: &MemberChange) -> Result<(), Progress> {
         judge::asked(&self.situation(Some(node)), change).map_err(|answer| match answer {
-            Answer::Accepted => Progress::Blocked,
-            Answer::Refused(reason) => Progress::Done(Err(words(reason))),
+            Prediction::Accepted => Progress::Blocked,
+            Prediction::Refused(reason) => Progress::Done(Err(words(reason))),
             // Only the leader knows the learner's progress, and the follower that forwards the request hides its
             // refusal.
-            Answer::Unanswered(Reason::NoLeader) => Progress::Blocked,
-            Answer::Unanswered(_) => Progress::Hidden,
+            Prediction::Unanswered(Reason::NoLeader) => Progress::Blocked,
+            Prediction::Unanswered(_) => Progress::Hidden,
         })
     }
 
@@ -135,9 +135,9 @@ impl State {
         let outcome = refused.map(|()| self.apply(&proposal.change));
         if let Ok(id) = outcome {
             let kind = match proposal.change {
-                Change::AddLearner(_) | Change::AddVoter(_) => MutationKind::Added,
-                Change::Promote(_) => MutationKind::Promoted,
-                Change::Remove(_) => MutationKind::Removed,
+                MemberChange::AddLearner(_) | MemberChange::AddVoter(_) => MutationKind::Added,
+                MemberChange::Promote(_) => MutationKind::Promoted,
+                MemberChange::Remove(_) => MutationKind::Removed,
             };
             let (at, by) = (self.elapsed(), proposal.by);
             self.note(|| format!("{by:?}: {kind:?} {id}"));
@@ -152,16 +152,16 @@ impl State {
     }
 
     /// Changes the member list; the log has no objection.
-    fn apply(&mut self, change: &Change) -> MemberId {
+    fn apply(&mut self, change: &MemberChange) -> MemberId {
         match change {
-            Change::AddLearner(urls) | Change::AddVoter(urls) => {
+            MemberChange::AddLearner(urls) | MemberChange::AddVoter(urls) => {
                 let id = self.fresh_id();
-                let learner = matches!(change, Change::AddLearner(_));
+                let learner = matches!(change, MemberChange::AddLearner(_));
                 let member = Member { id, name: String::new(), peer_urls: urls.clone(), client_urls: Vec::new(), learner };
                 self.entries.push(Entry { member, match_index: 0.0, voter_at: 0.0, steady: false });
                 id
             }
-            Change::Promote(id) => {
+            MemberChange::Promote(id) => {
                 let index = self.index.floor();
                 for entry in self.entries.iter_mut().filter(|e| e.member.id == *id) {
                     entry.member.learner = false;
@@ -169,7 +169,7 @@ impl State {
                 }
                 *id
             }
-            Change::Remove(id) => {
+            MemberChange::Remove(id) => {
                 self.entries.retain(|e| e.member.id != *id);
                 self.removed.push(*id);
                 if let Some(node) = self.node_of(*id).filter(|n| self.nodes[*n].up_since.is_some()) {

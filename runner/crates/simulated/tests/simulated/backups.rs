@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use runner_core::Problem;
-use runner_core::cluster::Source;
+use runner_core::cluster::BackupSource;
 use runner_core::pipeline::Operation;
 use runner_core::policy::Verdict;
 use runner_core::ports::{Backup, Backups, JoinLock as _, Tell};
@@ -27,11 +27,11 @@ struct Kept {
 
 #[async_trait]
 impl Backups for Kept {
-    async fn preflight(&self, _: u64, _: &Source) -> Result<(), Problem> {
+    async fn preflight(&self, _: u64, _: &BackupSource) -> Result<(), Problem> {
         Ok(())
     }
 
-    async fn make(&self, _: u64, _: &Source, _: Tell<'_>) -> Result<Backup, Problem> {
+    async fn make(&self, _: u64, _: &BackupSource, _: Tell<'_>) -> Result<Backup, Problem> {
         let last = self.made.lock().unwrap().last().copied();
         let age = last.map(|at| self.simulation.elapsed() - at).filter(|age| *age <= self.max_age);
         if age.is_none() {
@@ -47,11 +47,11 @@ struct Broken;
 
 #[async_trait]
 impl Backups for Broken {
-    async fn preflight(&self, _: u64, _: &Source) -> Result<(), Problem> {
+    async fn preflight(&self, _: u64, _: &BackupSource) -> Result<(), Problem> {
         Err(Problem::new("the disk is broken"))
     }
 
-    async fn make(&self, _: u64, _: &Source, _: Tell<'_>) -> Result<Backup, Problem> {
+    async fn make(&self, _: u64, _: &BackupSource, _: Tell<'_>) -> Result<Backup, Problem> {
         Err(Problem::new("the disk is broken"))
     }
 }

@@ -13,7 +13,7 @@ use runner_core::pipeline::Operation;
 use runner_core::policy::Verdict;
 use runner_core::policy::change::{Change, ChangeKind, InitiatorKind, Labels};
 use runner_core::terms::Outcome;
-use runner_core::workflow::{RemovalCondition, Role};
+use runner_core::workflow::{JoinRole, RemovalCondition};
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{NODE, VERSIONS, World, closed, virtually};
 use runner_simulated::{Faults, Incident};
@@ -112,7 +112,7 @@ fn label_that_contradicts_the_node_is_refused() {
 #[test]
 fn standby_is_not_among_the_voters_afterwards() {
     let mut world = World::of(VERSIONS[3], 3, Faults::none());
-    world.join_mut().role = Role::Standby;
+    world.join_mut().role = JoinRole::Standby;
 
     let change = run_and_read_change(&world, Outcome::StandingBy);
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Conclusion, Operation, Replaced};
 use runner_core::terms::Outcome;
-use runner_core::workflow::{Join, RemovalCondition, Role};
+use runner_core::workflow::{Join, JoinRole, RemovalCondition};
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Moment, MutationKind};
 
@@ -174,14 +174,14 @@ fn a_voter_replaces_nobody() {
 #[test]
 fn a_standby_learner_keeps_a_dead_voter_in_the_list() {
     let mut world = World::of(VERSIONS[3], 3, Faults::none());
-    world.join_mut().role = Role::Standby;
+    world.join_mut().role = JoinRole::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
     let standby = world.simulation.members().learners().next().cloned().expect("a learner");
     world.forget_the_run();
     let name = world.simulation.voter(3);
     let member = world.simulation.baseline().members.into_iter().find(|member| member.name == name).expect("a voter");
     world.simulation.incident(Incident::Crash(name));
-    *world.join_mut() = Join { role: Role::Voter, replaces: Some(Replaced { member, first: true }) };
+    *world.join_mut() = Join { role: JoinRole::Voter, replaces: Some(Replaced { member, first: true }) };
     let plan = world.plan_mut();
     plan.run = "run-2".to_owned();
     // Another node: the standby learner is not its own.

@@ -6,7 +6,7 @@ use runner_core::cluster::Reason;
 use runner_core::event::EventKind;
 use runner_core::pipeline::Operation;
 use runner_core::terms::{Outcome, SilentLearner, Step};
-use runner_core::workflow::Role;
+use runner_core::workflow::JoinRole;
 use runner_simulated::{CatchUp, Fault, Faults, Incident, Moment, MutationKind, Op, Simulation, When};
 use tokio::time::Instant;
 
@@ -151,11 +151,11 @@ fn a_learner_that_is_slow_to_publish_itself_again_is_not_restarted() {
     let slow = builder.start_delays(Duration::from_millis(30), Duration::from_millis(150)).seed(7);
     let mut world = World::new(slow);
     world.plan_mut().limits.silent_learner = SilentLearner::Restart;
-    world.join_mut().role = Role::Standby;
+    world.join_mut().role = JoinRole::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
     world.forget_the_run();
     world.simulation.incident(Incident::CrashNewcomer);
-    world.join_mut().role = Role::Voter;
+    world.join_mut().role = JoinRole::Voter;
     world.plan_mut().run = "run-2".to_owned();
     joined(&world);
     assert_eq!((world.simulation.count(Op::Stop), world.simulation.count(Op::Start)), (0, 2), "{}", world.story());

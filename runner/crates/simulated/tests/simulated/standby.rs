@@ -6,13 +6,13 @@ use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::Operation;
 use runner_core::policy::Verdict;
 use runner_core::terms::{OnApprovalTimeout, Outcome};
-use runner_core::workflow::{Initiator, Join, Role, Workflow};
+use runner_core::workflow::{Initiator, Join, JoinRole, Workflow};
 use runner_simulated::world::{VERSIONS, World, virtually};
 use runner_simulated::{Faults, Moment};
 
 fn plan_standby(version: &str) -> World {
     let mut world = World::of(version, 3, Faults::none());
-    world.join_mut().role = Role::Standby;
+    world.join_mut().role = JoinRole::Standby;
     world
 }
 
@@ -110,7 +110,7 @@ fn a_standby_learner_that_others_promote_is_a_voter() {
     let mut world = standing_by(VERSIONS[3]);
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::Joined);
     world.forget_the_run();
-    world.choose(Workflow::Join(Join { role: Role::Standby, replaces: None }));
+    world.choose(Workflow::Join(Join { role: JoinRole::Standby, replaces: None }));
     world.plan_mut().run = "run-3".to_owned();
     let conclusion = virtually(world.run(Operation::Join));
     assert_eq!((conclusion.outcome, conclusion.message.plain().as_str()), (Outcome::Joined, "newcomer is a voter"));

@@ -6,7 +6,7 @@ use runner_core::cluster::{AlarmKind, Member, Reason, View};
 use runner_core::message::testing::Plain as _;
 use runner_core::pipeline::{Conclusion, Operation, Replaced, plan_replacement};
 use runner_core::terms::Outcome;
-use runner_core::workflow::{Initiator, RemovalCondition, Role};
+use runner_core::workflow::{Initiator, JoinRole, RemovalCondition};
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Fault, Faults, Incident, Op, Simulation, When};
 
@@ -35,7 +35,7 @@ fn prepare(command: Command, version: &str, voters: usize, write_rate: u64) -> W
     match command {
         Command::Join => {}
         Command::Promote => {
-            world.join_mut().role = Role::Standby;
+            world.join_mut().role = JoinRole::Standby;
             assert_eq!(run(&world).outcome, Outcome::StandingBy);
             world.forget_the_run();
             world.choose_promotion(None, Initiator::Operator);

@@ -13,7 +13,7 @@ use runner_core::pipeline::{Absent, Interrupt, Operation};
 use runner_core::policy::Verdict;
 use runner_core::ports::JoinLock as _;
 use runner_core::terms::Outcome;
-use runner_core::workflow::{Initiator, RemovalCondition, Role};
+use runner_core::workflow::{Initiator, JoinRole, RemovalCondition};
 use runner_simulated::watch::watch_until_promotion;
 use runner_simulated::world::{NODE, VERSIONS, World, virtually};
 use runner_simulated::{Faults, Incident, Moment, MutationKind, Op, When};
@@ -30,7 +30,7 @@ pub(crate) fn wanted(voters: usize) -> Wanted {
 /// A world with a standby learner that is to become a voter.
 pub(crate) fn standing_by(version: &str) -> World {
     let mut world = World::of(version, 3, Faults::none());
-    world.join_mut().role = Role::Standby;
+    world.join_mut().role = JoinRole::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
     world.choose_promotion(None, Initiator::Operator);
     world
@@ -229,7 +229,7 @@ fn a_lost_voter_makes_way_for_a_learner_and_only_after_its_time() {
 /// the last one.
 pub(crate) fn in_place_of_a_lost_one(version: &str, voters: usize, down: usize) -> World {
     let mut world = World::of(version, voters, Faults::none());
-    world.join_mut().role = Role::Standby;
+    world.join_mut().role = JoinRole::Standby;
     assert_eq!(virtually(world.run(Operation::Join)).outcome, Outcome::StandingBy);
     world.forget_the_run();
     for voter in (1..=voters).rev().take(down) {
@@ -550,7 +550,7 @@ fn a_join_that_waits_for_the_place_of_such_a_learner_gets_it() {
 #[test]
 fn a_learner_that_is_new_takes_nobodys_place_at_once() {
     let mut world = World::of(VERSIONS[3], 5, Faults::none());
-    world.join_mut().role = Role::Standby;
+    world.join_mut().role = JoinRole::Standby;
     world.simulation.incident(Incident::Crash(world.simulation.voter(5)));
     let (cluster, lock) = (world.cluster(), world.simulation.lock("watcher", "watcher"));
     let mut watcher =

@@ -9,7 +9,7 @@ use super::keys::tests::signing_key;
 use super::lock::{self, Entry, Lock, Signer};
 use super::signature::{Signature, SignedContent};
 use super::{Digest, SigningKey, Store, SupplyError};
-use runner_host::{ComponentNames, Inspection};
+use runner_host::{ComponentNames, ComponentReport};
 
 mod archives;
 mod cosign;
@@ -51,7 +51,7 @@ fn candidate(name: &str, component: &[u8], key: Option<&SigningKey>) -> Candidat
         imports: names.imports.clone(),
         signer,
     };
-    let description = Inspection {
+    let description = ComponentReport {
         path: name.into(),
         digest: digest.to_string(),
         size: entry.size,

@@ -14,7 +14,7 @@ use tokio::sync::watch::{Receiver, Sender};
 
 use crate::obstacle::Obstacle;
 use crate::policy::SharedPolicy;
-use crate::{Connection, Host, WatchEvent, alert, news};
+use crate::{ClusterAccess, WatchEvent, WatchHost, alert, news};
 
 pub(crate) mod old_members;
 pub(crate) mod probes;
@@ -27,7 +27,7 @@ mod voters;
 /// What the controller has seen at its last look.
 #[derive(Clone)]
 pub(crate) struct Sighting {
-    pub(crate) connection: Connection,
+    pub(crate) connection: ClusterAccess,
     /// The voters' endpoints, and the given ones.
     pub(crate) endpoints: Vec<String>,
     /// Only the voters' endpoints. Empty if the look has failed, because any endpoint may lead to a second cluster then.
@@ -48,7 +48,7 @@ pub(crate) struct Observer<'a> {
 }
 
 impl Sighting {
-    pub(crate) fn new(connection: Connection, endpoints: Vec<String>) -> Self {
+    pub(crate) fn new(connection: ClusterAccess, endpoints: Vec<String>) -> Self {
         Self {
             connection,
             endpoints,
@@ -77,7 +77,7 @@ impl Observer<'_> {
 }
 
 /// Runs all observers, and delivers their news and alerts.
-pub(crate) async fn observe<H: Host>(host: &H, observer: &Observer<'_>, policy: SharedPolicy<H::Rules>) -> Infallible {
+pub(crate) async fn observe<H: WatchHost>(host: &H, observer: &Observer<'_>, policy: SharedPolicy<H::Rules>) -> Infallible {
     let load = |occasion| host.load_notifiers(&policy.current.borrow().policy.rules, occasion);
     let (for_voters, for_alerts) = (|| load(Occasion::Voters), || load(Occasion::End));
     let get_keys = || Arc::clone(&policy.current.borrow().keys);

@@ -8,7 +8,7 @@ use runner_core::{message, runner};
 use tokio::time::sleep;
 
 use super::{Observer, Sighting};
-use crate::{Connection, WatchEvent};
+use crate::{ClusterAccess, WatchEvent};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -28,7 +28,7 @@ pub struct OldMemberCount {
 pub(super) async fn follow(observer: &Observer<'_>) -> Infallible {
     let (mut known, mut told) = (None, Vec::new());
     loop {
-        let Sighting { connection: Connection { records: cluster, .. }, endpoints, .. } = observer.get_sighting();
+        let Sighting { connection: ClusterAccess { records: cluster, .. }, endpoints, .. } = observer.get_sighting();
         known = Box::pin(OldMembers::read_latest(&*cluster, &endpoints, known)).await;
         if let Some(old) = &known {
             let running = Box::pin(old.find_running(&*cluster)).await;

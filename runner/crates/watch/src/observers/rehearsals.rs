@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use super::Observer;
 use crate::policy::Current;
-use crate::{Host, Rehearsal, WatchEvent};
+use crate::{RepairOutlook, WatchEvent, WatchHost};
 
 /// A rehearsal loads every plugin, so the clusters of a list have theirs less often.
 const INTERVAL: Duration = Duration::from_secs(60);
@@ -23,7 +23,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(10);
 const FIRST_DELAY: Duration = Duration::from_secs(2);
 
 /// Also rehearses whenever the policy changes. `unusable` takes why no repair would start.
-pub(super) async fn follow<H: Host>(
+pub(super) async fn follow<H: WatchHost>(
     host: &H,
     observer: &Observer<'_>,
     mut policies: Receiver<Current<H::Rules>>,
@@ -51,10 +51,10 @@ pub(super) async fn follow<H: Host>(
 }
 
 /// Returns `None` if the policy's files or the cluster cannot be read. An old answer is no answer then.
-async fn rehearse<H: Host>(host: &H, observer: &Observer<'_>, current: Current<H::Rules>) -> Option<Rehearsal> {
+async fn rehearse<H: WatchHost>(host: &H, observer: &Observer<'_>, current: Current<H::Rules>) -> Option<RepairOutlook> {
     let Current { policy, keys, error: None } = current else { return None };
     if !policy.has_own_rules && keys.list_names().is_empty() {
-        return Some(Rehearsal::default());
+        return Some(RepairOutlook::default());
     }
     let sighting = observer.get_sighting();
     let cluster = &*sighting.connection.cluster;

@@ -33,12 +33,12 @@ pub(super) struct Step {
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 struct Plugin {
-    verdicts: Vec<Verdict>,
+    verdicts: Vec<RecordedVerdict>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
-struct Verdict {
+struct RecordedVerdict {
     verdict: String,
 }
 

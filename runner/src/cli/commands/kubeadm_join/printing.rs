@@ -1,7 +1,7 @@
 //! The commands that `runner kubeadm-join` prints: the three of `--print`, and itself.
 
 use runner_core::text::join_for_shell;
-use runner_kubeadm::driver::{Plan, Secrets};
+use runner_kubeadm::driver::{JoinSecrets, Plan};
 
 use crate::cli::args::kubeadm_line::respell_verbosity;
 use crate::cli::args::policy::spell_labels_variable;
@@ -9,7 +9,7 @@ use crate::cli::invocation::context::{CommandResult, Context, Output};
 use crate::cli::invocation::exit_status::ExitStatus;
 
 /// Prints the three commands.
-pub(super) fn print(plan: &Plan, standby: bool, secrets: &Secrets, context: &Context) -> CommandResult {
+pub(super) fn print(plan: &Plan, standby: bool, secrets: &JoinSecrets, context: &Context) -> CommandResult {
     let text = match context.global.output {
         Output::Text => text(plan, standby),
         Output::Json => serde_json::json!({

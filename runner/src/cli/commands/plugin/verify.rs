@@ -17,7 +17,7 @@ pub(in crate::cli) struct Args {
 }
 
 #[derive(Serialize)]
-struct Verdict {
+struct Verification {
     name: String,
     good: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -40,9 +40,9 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
             hints.extend(error.hints().into_iter().filter(|hint| !hints.contains(hint)).collect::<Vec<_>>());
             error.to_string()
         });
-        verdicts.push(Verdict { name: entry.name.clone(), good: reason.is_none(), reason });
+        verdicts.push(Verification { name: entry.name.clone(), good: reason.is_none(), reason });
     }
-    let line = |verdict: &Verdict| match &verdict.reason {
+    let line = |verdict: &Verification| match &verdict.reason {
         None => format!("good  {}", verdict.name),
         Some(reason) => format!("BAD   {}: {reason}", verdict.name),
     };

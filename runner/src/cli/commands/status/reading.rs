@@ -11,7 +11,7 @@ use runner_core::terms::{Outcome, Severity};
 use runner_core::{Failure, Finding, clock, message};
 use runner_kubernetes as kubernetes;
 use runner_kubernetes::{Api, Joins};
-use runner_node::state::unfinished::Run;
+use runner_node::state::unfinished::UnfinishedRun;
 use runner_policy::rehearsal::Rehearsal;
 use runner_policy::store::StoreFolder;
 use runner_report::text::fit_lines;
@@ -29,7 +29,7 @@ pub(super) struct Reading {
     pub(super) diagnosis: Diagnosis,
     /// Why the endpoints do not lead to one cluster with a quorum.
     pub(super) failure: Option<Failure>,
-    pub(super) runs: Vec<Run>,
+    pub(super) runs: Vec<UnfinishedRun>,
     local_members: Vec<String>,
     /// The joins that Kubernetes knows of, if it was asked.
     joins: Option<Result<Joins, String>>,
@@ -45,7 +45,7 @@ pub(super) struct Reading {
 
 impl Reading {
     /// A rehearsal loads the plugins, which is too much for a look every second.
-    pub(super) async fn take(inquiry: &Inquiry, runs: Vec<Run>, rehearses: bool, context: &Context) -> Self {
+    pub(super) async fn take(inquiry: &Inquiry, runs: Vec<UnfinishedRun>, rehearses: bool, context: &Context) -> Self {
         let mut diagnosis = diagnose(&*inquiry.client, &inquiry.known).await;
         let replacements = runs.iter().filter_map(|run| run.warn_of_replacement(diagnosis.view.as_ref()?));
         let replacements: Vec<Cause> = replacements.map(Cause::from).collect();

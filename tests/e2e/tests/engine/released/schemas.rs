@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use boon::{Compiler, SchemaIndex, Schemas};
-use runner_core::cluster::oracle::{Answer, Forecast, Tolerance};
+use runner_core::cluster::oracle::{Forecast, Prediction, Tolerance};
 use runner_core::cluster::{MemberId, Reason};
 use runner_core::event::{Event, EventKind, EventSink, Progress, Usage};
 use runner_core::terms::{LogLevel, Outcome, RunKind, Severity, Step, VerdictKind, Word};
@@ -112,7 +112,7 @@ fn every_kind() -> Vec<EventKind> {
         },
         EventKind::Forecast(Forecast {
             change: text(),
-            answer: Answer::Refused(Reason::TooManyLearners),
+            answer: Prediction::Refused(Reason::TooManyLearners),
             why: text(),
             fix: Some(text()),
             tolerance: Tolerance { now: Some(1), after: Some(1), newcomer_dead: None },

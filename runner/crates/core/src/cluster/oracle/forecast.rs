@@ -9,7 +9,7 @@ use crate::message::{Message, Renderer};
 
 /// A membership change.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Change {
+pub enum MemberChange {
     /// Add a member with these peer URLs as a learner.
     AddLearner(Vec<String>),
     /// Add a member with these peer URLs as a voter. Runner never does this; the oracle can explain why.
@@ -23,7 +23,7 @@ pub enum Change {
 /// etcd's answer to a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "is", content = "reason", rename_all = "kebab-case")]
-pub enum Answer {
+pub enum Prediction {
     /// etcd makes the change.
     Accepted,
     /// etcd refuses at once, with this error.
@@ -40,7 +40,7 @@ pub struct Forecast<Text = Message> {
     /// The change in words.
     pub change: String,
     /// etcd's answer.
-    pub answer: Answer,
+    pub answer: Prediction,
     /// The reason for the answer, in one sentence.
     pub why: String,
     /// What to do so that etcd accepts the change. `None` if it does accept it, or if no fix is known.
@@ -51,7 +51,7 @@ pub struct Forecast<Text = Message> {
 
 impl Forecast {
     /// Creates the forecast for a change in this situation.
-    pub fn of(situation: &Situation, change: &Change) -> Self {
+    pub fn of(situation: &Situation, change: &MemberChange) -> Self {
         let answer = judge::answer(situation, change);
         Self {
             change: words::change(situation, change),
@@ -72,6 +72,6 @@ impl Forecast {
 impl<Text> Forecast<Text> {
     /// Whether etcd makes the change.
     pub fn accepted(&self) -> bool {
-        self.answer == Answer::Accepted
+        self.answer == Prediction::Accepted
     }
 }

@@ -7,7 +7,7 @@
 //! compares it with real clusters. The oracle does not know etcd's users and roles, requests that are lost on the way,
 //! or what happens after the moment in question.
 
-pub use forecast::{Answer, Change, Forecast};
+pub use forecast::{Forecast, MemberChange, Prediction};
 pub use situation::{Link, NEWCOMER, Peer, Situation};
 pub use tolerance::Tolerance;
 

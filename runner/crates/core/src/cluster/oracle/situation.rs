@@ -1,6 +1,6 @@
 //! What the oracle knows about a cluster at one moment.
 
-use super::Change;
+use super::MemberChange;
 use crate::cluster::{Member, MemberId, Version, View};
 
 /// The id of a member to which etcd has not given an id yet.
@@ -87,18 +87,18 @@ impl Situation {
 
     /// Returns the situation after the change. An added member has the id [`NEWCOMER`], is connected and has caught up.
     #[must_use]
-    pub fn after(mut self, change: &Change) -> Self {
+    pub fn after(mut self, change: &MemberChange) -> Self {
         match change {
-            Change::AddLearner(urls) | Change::AddVoter(urls) => {
-                let (learner, version) = (matches!(change, Change::AddLearner(_)), self.version());
+            MemberChange::AddLearner(urls) | MemberChange::AddVoter(urls) => {
+                let (learner, version) = (matches!(change, MemberChange::AddLearner(_)), self.version());
                 let (name, peer_urls) = ("the new member".to_owned(), urls.clone());
                 let member = Member { id: NEWCOMER, name, peer_urls, client_urls: Vec::new(), learner };
                 self.members.push(Peer { member, version, link: Link::Settled, caught_up: true });
             }
-            Change::Promote(id) => {
+            MemberChange::Promote(id) => {
                 self.members.iter_mut().filter(|m| m.member.id == *id).for_each(|m| m.member.learner = false);
             }
-            Change::Remove(id) => {
+            MemberChange::Remove(id) => {
                 self.members.retain(|m| m.member.id != *id);
                 self = self.without(&[*id]);
             }

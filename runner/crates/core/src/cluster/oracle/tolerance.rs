@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::Change;
+use super::MemberChange;
 use super::situation::{Link, Situation};
 use crate::cluster::quorum;
 
@@ -21,16 +21,16 @@ pub struct Tolerance {
 
 impl Tolerance {
     /// Computes the tolerance for this change.
-    pub(super) fn of(situation: &Situation, change: &Change) -> Self {
+    pub(super) fn of(situation: &Situation, change: &MemberChange) -> Self {
         let (voters, alive) = (situation.voters().count(), situation.alive());
         let now = left(alive, voters);
         let (voters, with, without) = match change {
-            Change::AddLearner(_) | Change::AddVoter(_) => (voters + 1, alive + 1, alive),
-            Change::Promote(id) => match situation.get(*id) {
+            MemberChange::AddLearner(_) | MemberChange::AddVoter(_) => (voters + 1, alive + 1, alive),
+            MemberChange::Promote(id) => match situation.get(*id) {
                 Some(peer) if peer.member.learner => (voters + 1, alive + usize::from(peer.link != Link::Down), alive),
                 _ => (voters, alive, alive),
             },
-            Change::Remove(id) => match situation.get(*id) {
+            MemberChange::Remove(id) => match situation.get(*id) {
                 Some(peer) if peer.member.voter() => {
                     let alive = alive - usize::from(peer.link != Link::Down);
                     (voters - 1, alive, alive)

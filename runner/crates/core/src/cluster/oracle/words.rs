@@ -1,31 +1,31 @@
 //! The sentences of the oracle's forecasts.
 
 use super::situation::{Link, Situation};
-use super::{Answer, Change, Peer};
+use super::{MemberChange, Peer, Prediction};
 use crate::cluster::remedy::{NewNode, Remedy, list_steps_for_down_member};
 use crate::cluster::{MemberId, Reason, advice, quorum};
 use crate::message;
 use crate::message::{Message, Only};
 
 /// Describes the change in words that can follow "etcd accepts to …".
-pub(super) fn change(situation: &Situation, change: &Change) -> String {
+pub(super) fn change(situation: &Situation, change: &MemberChange) -> String {
     match change {
-        Change::AddLearner(urls) => format!("add a learner at {}", urls.join(", ")),
-        Change::AddVoter(urls) => format!("add a voter at {}", urls.join(", ")),
-        Change::Promote(id) => format!("promote {}", label(situation, *id)),
-        Change::Remove(id) => format!("remove {}", label(situation, *id)),
+        MemberChange::AddLearner(urls) => format!("add a learner at {}", urls.join(", ")),
+        MemberChange::AddVoter(urls) => format!("add a voter at {}", urls.join(", ")),
+        MemberChange::Promote(id) => format!("promote {}", label(situation, *id)),
+        MemberChange::Remove(id) => format!("remove {}", label(situation, *id)),
     }
 }
 
 /// Explains etcd's answer.
-pub(super) fn why(situation: &Situation, change: &Change, answer: Answer) -> String {
+pub(super) fn why(situation: &Situation, change: &MemberChange, answer: Prediction) -> String {
     let voters = situation.voters().count();
     let reason = match answer {
-        Answer::Accepted => return accepted(situation, change),
-        Answer::Refused(reason) | Answer::Unanswered(reason) => reason,
+        Prediction::Accepted => return accepted(situation, change),
+        Prediction::Refused(reason) | Prediction::Unanswered(reason) => reason,
     };
     match (reason, change) {
-        (Reason::UnhealthyCluster, Change::AddLearner(_) | Change::AddVoter(_)) => {
+        (Reason::UnhealthyCluster, MemberChange::AddLearner(_) | MemberChange::AddVoter(_)) => {
             let rule = match situation.version() {
                 Some(version) if version.counts_quorum() => {
                     format!(
@@ -41,7 +41,7 @@ pub(super) fn why(situation: &Situation, change: &Change, answer: Answer) -> Str
         (Reason::UnhealthyCluster, _) => {
             format!("the remaining connected voters would not be a quorum; {}", who_is_not(situation))
         }
-        (Reason::NotEnoughStarted, Change::Remove(_)) if voters == 1 => "it is the last voter".to_owned(),
+        (Reason::NotEnoughStarted, MemberChange::Remove(_)) if voters == 1 => "it is the last voter".to_owned(),
         (Reason::NotEnoughStarted, _) => {
             format!("only {} of {voters} voters have started, too few for a quorum after the change", situation.started())
         }
@@ -68,17 +68,17 @@ pub(super) fn why(situation: &Situation, change: &Change, answer: Answer) -> Str
     }
 }
 
-fn accepted(situation: &Situation, change: &Change) -> String {
+fn accepted(situation: &Situation, change: &MemberChange) -> String {
     let (voters, connected) = (situation.voters().count(), situation.connected());
     match change {
-        Change::AddLearner(_) | Change::AddVoter(_) => format!("{connected} of {voters} voters are connected"),
-        Change::Promote(id) => match situation.get(*id).map(|m| m.link) {
+        MemberChange::AddLearner(_) | MemberChange::AddVoter(_) => format!("{connected} of {voters} voters are connected"),
+        MemberChange::Promote(id) => match situation.get(*id).map(|m| m.link) {
             Some(Link::Down) => {
                 "it does not answer, but may have caught up before; etcd does not check that it is running".to_owned()
             }
             _ => format!("it has caught up, and {} of {voters} voters have started", situation.started()),
         },
-        Change::Remove(id) => match situation.get(*id) {
+        MemberChange::Remove(id) => match situation.get(*id) {
             Some(peer) if peer.member.learner => {
                 "a learner has no vote, so etcd removes it without checking the voters".to_owned()
             }
@@ -91,10 +91,10 @@ fn accepted(situation: &Situation, change: &Change) -> String {
 }
 
 /// Returns what to do so that etcd accepts the change, or `None` if it does accept it, or if no fix is known.
-pub(super) fn fix(situation: &Situation, change: &Change, answer: Answer) -> Option<Message> {
+pub(super) fn fix(situation: &Situation, change: &MemberChange, answer: Prediction) -> Option<Message> {
     let reason = match answer {
-        Answer::Accepted => return None,
-        Answer::Refused(reason) | Answer::Unanswered(reason) => reason,
+        Prediction::Accepted => return None,
+        Prediction::Refused(reason) | Prediction::Unanswered(reason) => reason,
     };
     let down: Vec<&Peer> = situation.voters().filter(|m| m.link == Link::Down).collect();
     match (reason, change) {
@@ -108,7 +108,7 @@ pub(super) fn fix(situation: &Situation, change: &Change, answer: Answer) -> Opt
             let id = learner.member.id;
             Some(message!("wait until the learner has joined; {}", Remedy::remove(id, Only::NobodyJoins)))
         }
-        (Reason::NotEnoughStarted, Change::Remove(_)) if situation.voters().count() == 1 => {
+        (Reason::NotEnoughStarted, MemberChange::Remove(_)) if situation.voters().count() == 1 => {
             Some("join another node first".into())
         }
         (Reason::LearnerNotReady, _) => Some("wait until it has caught up".into()),

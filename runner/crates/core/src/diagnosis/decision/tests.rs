@@ -5,13 +5,13 @@ use crate::cluster::stored_key::KeyError;
 use crate::cluster::{ClusterError, MemberId, MemberList, Reason, stored_key};
 use crate::diagnosis::lineage::tests::{describe, record};
 use crate::diagnosis::{LeftBehind, Lineage, Origin, Separation};
+use ClusterRelation::{Own, Refuse, Second, Unconfirmed, Unknown, Unrelated};
 use Strength::{Majority, Minority, Quorum, Stopped};
-use Verdict::{Own, Refuse, Second, Unconfirmed, Unknown, Unrelated};
 
 const ID: Option<u64> = Some(7);
 const NEW_ID: Option<u64> = Some(8);
 
-type Row = (&'static str, Lineage, Lineage, Strength, Verdict);
+type Row = (&'static str, Lineage, Lineage, Strength, ClusterRelation);
 
 fn assert_rows(command: Command, rows: impl IntoIterator<Item = Row>) {
     for (case, ours, theirs, strength, expected) in rows {
@@ -133,7 +133,7 @@ fn a_recovered_member_starts_beside_an_old_minority_but_not_beside_a_majority() 
     let ours = || seen_by(11, journaled(recovered(NEW_ID, &[11])));
     let by_hand = |members| seen_by(1, restored(listing(ID, members)));
     assert_rows(Command::Start { is_former_node: true }, [
-        ("one old member", ours(), listing(ID, &[1, 2, 3]), Minority, Verdict::Minority),
+        ("one old member", ours(), listing(ID, &[1, 2, 3]), Minority, ClusterRelation::Minority),
         ("an old majority", ours(), listing(ID, &[1, 2, 3]), Majority, Refuse(Code::OldClusterRuns)),
         ("an old cluster with only new ids", ours(), plain(ID, &[14]), Quorum, Refuse(Code::OtherClusterRuns)),
         ("a restore that has repeated the ids", by_hand(&[1]), listing(ID, &[1, 2, 3]), Majority, Refuse(Code::OtherClusterRuns)),
@@ -148,7 +148,7 @@ fn restored_data_does_not_start_beside_a_majority_of_another_cluster() {
     let ours = |members| seen_by(11, listing(NEW_ID, members));
     assert_rows(Command::StartRestored, [
         ("the other restored members", ours(&[11, 12, 13]), listing(NEW_ID, &[11, 12, 13]), Quorum, Own),
-        ("one old member", ours(&[11]), listing(ID, &[1, 2, 3]), Minority, Verdict::Minority),
+        ("one old member", ours(&[11]), listing(ID, &[1, 2, 3]), Minority, ClusterRelation::Minority),
         ("an old majority", ours(&[11]), listing(ID, &[1, 2, 3]), Majority, Refuse(Code::ClusterHasQuorum)),
         ("the first member's ids again", ours(&[11]), listing(NEW_ID, &[11, 2, 3]), Quorum, Refuse(Code::ClusterHasQuorum)),
     ]);

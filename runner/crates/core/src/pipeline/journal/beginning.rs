@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::cluster::Member;
-use crate::pipeline::plan::workflow::{Join, Replaced, Role};
+use crate::pipeline::plan::workflow::{Join, JoinRole, Replaced};
 use crate::pipeline::{RunLimits, RunPlan, Timeouts};
 use crate::policy::Gate;
 use crate::terms::{OnApprovalTimeout, SilentLearner, StaleLearner};
@@ -99,8 +99,8 @@ impl JoinPlan {
             on_approval_timeout: plan.limits.on_approval_timeout,
             silent_learner: plan.limits.silent_learner,
             purpose: match join.role {
-                Role::Voter => Purpose::Voter,
-                Role::Standby => Purpose::Standby,
+                JoinRole::Voter => Purpose::Voter,
+                JoinRole::Standby => Purpose::Standby,
             },
             replaces: join.replaces.map(|Replaced { member, first }| StoredReplaced { member, first }),
         }
@@ -123,8 +123,8 @@ impl JoinPlan {
         };
         let join = Join {
             role: match self.purpose {
-                Purpose::Voter => Role::Voter,
-                Purpose::Standby => Role::Standby,
+                Purpose::Voter => JoinRole::Voter,
+                Purpose::Standby => JoinRole::Standby,
             },
             replaces: self.replaces.map(|StoredReplaced { member, first }| Replaced { member, first }),
         };
@@ -176,7 +176,7 @@ mod tests {
 
     #[test]
     fn a_record_without_a_purpose_adds_a_voter() {
-        assert_eq!(read(make_first_release_record()).unwrap().join, Join { role: Role::Voter, replaces: None });
+        assert_eq!(read(make_first_release_record()).unwrap().join, Join { role: JoinRole::Voter, replaces: None });
     }
 
     #[test]
@@ -191,7 +191,7 @@ mod tests {
 
         let beginning = read(record.clone()).unwrap();
 
-        assert_eq!(beginning.join, Join { role: Role::Standby, replaces: Some(Replaced { member, first: true }) });
+        assert_eq!(beginning.join, Join { role: JoinRole::Standby, replaces: Some(Replaced { member, first: true }) });
         record["version"] = json!("1");
         assert_eq!(json!(Record::Begun(Box::new(beginning))), record);
     }

@@ -1,6 +1,6 @@
 //! Decides what a repeated join of a node makes of that node's earlier run.
 
-use super::workflow::{Replaced, Role};
+use super::workflow::{JoinRole, Replaced};
 use crate::cluster::{Member, View};
 use crate::pipeline::JournalState;
 use crate::{Failure, message, runner};
@@ -24,7 +24,7 @@ pub enum RepeatedReplacement {
 /// # Errors
 ///
 /// Fails if it does something else, and names the flag with which it goes on.
-pub fn check_continuation(earlier: &JournalState, role: Role, replaces: Option<&str>) -> Result<(), Failure> {
+pub fn check_continuation(earlier: &JournalState, role: JoinRole, replaces: Option<&str>) -> Result<(), Failure> {
     let join = match &earlier.begun {
         Some(begun) if earlier.unfinished() => &begun.join,
         _ => return Ok(()),
@@ -34,7 +34,7 @@ pub fn check_continuation(earlier: &JournalState, role: Role, replaces: Option<&
         (Some(old), Some(member)) if is_named(member, old) => return Ok(()),
         (_, Some(member)) => (format!("replaces {}", member.label()), format!("with --replace {}", member.id)),
         (Some(_), None) => ("replaces no member".to_owned(), "without --replace".to_owned()),
-        (None, None) if role == Role::Standby && join.role == Role::Voter => {
+        (None, None) if role == JoinRole::Standby && join.role == JoinRole::Voter => {
             ("gives the member a vote".to_owned(), "without --standby".to_owned())
         }
         (None, None) => return Ok(()),

@@ -18,7 +18,7 @@ pub enum Workflow {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Join {
     /// What the member is to become.
-    pub role: Role,
+    pub role: JoinRole,
     /// The member whose place it takes.
     pub replaces: Option<Replaced>,
 }
@@ -45,7 +45,7 @@ pub struct Removal {
 
 /// What a new member is to become.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Role {
+pub enum JoinRole {
     /// A voter.
     #[default]
     Voter,
@@ -88,7 +88,7 @@ pub enum RemovalCondition {
 
 impl Workflow {
     /// Whether this is the join of a member in this role.
-    pub(crate) fn is_join_as(&self, role: Role) -> bool {
+    pub(crate) fn is_join_as(&self, role: JoinRole) -> bool {
         matches!(self, Self::Join(join) if join.role == role)
     }
 

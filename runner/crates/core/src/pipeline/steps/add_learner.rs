@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use tokio::time::Instant;
 
 use super::{check, lock};
-use crate::cluster::oracle::Change;
+use crate::cluster::oracle::MemberChange;
 use crate::cluster::remedy::Remedy;
 use crate::cluster::{Class, ClusterError, Member, MemberId, MemberList, Reason};
 use crate::event::EventKind;
@@ -15,7 +15,7 @@ use crate::message::{Message, Only};
 use crate::pipeline::adoption::Adoption;
 use crate::pipeline::backoff::Backoff;
 use crate::pipeline::journal::Record;
-use crate::pipeline::plan::workflow::Role;
+use crate::pipeline::plan::workflow::JoinRole;
 use crate::pipeline::proof::{Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
@@ -237,7 +237,7 @@ async fn already(run: &mut Run, list: &MemberList) -> Result<Option<String>, Fai
     }
     let (id, text) = match run.adoption(list).await? {
         // No plugin was asked about a new member.
-        Adoption::Resume(_) if run.checks.is_redundant && run.workflow.is_join_as(Role::Voter) => {
+        Adoption::Resume(_) if run.checks.is_redundant && run.workflow.is_join_as(JoinRole::Voter) => {
             return Err(Failure::new(
                 Outcome::RolledBack,
                 format!("{} was added anew by another operator or tool", run.plan.name),
@@ -285,7 +285,7 @@ fn added(run: &mut Run, id: MemberId) -> Result<String, Failure> {
 }
 
 async fn add(run: &mut Run) -> crate::cluster::Result<MemberId> {
-    forecast::tell(run, &Change::AddLearner(run.plan.peer_urls.clone())).await?;
+    forecast::tell(run, &MemberChange::AddLearner(run.plan.peer_urls.clone())).await?;
     let endpoint = run.leader().await?;
     let answer = run.services.cluster.add_learner(&endpoint, &run.plan.peer_urls).await;
     if answer.as_ref().is_err_and(|e| e.ambiguous()) {
@@ -296,7 +296,7 @@ async fn add(run: &mut Run) -> crate::cluster::Result<MemberId> {
 
 async fn remove(run: &mut Run, member: &Member) -> crate::cluster::Result<()> {
     let id = member.id;
-    forecast::tell(run, &Change::Remove(id)).await?;
+    forecast::tell(run, &MemberChange::Remove(id)).await?;
     let endpoint = if member.learner {
         run.leader().await?
     } else {

@@ -7,7 +7,7 @@ use super::check;
 use crate::cluster::Class;
 use crate::message::Message;
 use crate::pipeline::backoff::Backoff;
-use crate::pipeline::plan::workflow::Role;
+use crate::pipeline::plan::workflow::JoinRole;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, Reversible, UndoError};
 use crate::terms::{Outcome, Step};
@@ -23,7 +23,7 @@ impl Action for Lock {
     }
 
     async fn run(&self, run: &mut Run) -> Result<String, Failure> {
-        if run.checks.is_redundant && run.workflow.is_join_as(Role::Voter) {
+        if run.checks.is_redundant && run.workflow.is_join_as(JoinRole::Voter) {
             return Ok("not needed".to_owned());
         }
         let waited = acquire(run, self.name()).await?;

@@ -15,7 +15,7 @@ use crate::event::describe_warning;
 use crate::message::Message;
 use crate::pipeline::describe::{describe_change, update_facts};
 use crate::pipeline::findings::{self, Counts};
-use crate::pipeline::plan::workflow::Role;
+use crate::pipeline::plan::workflow::JoinRole;
 use crate::pipeline::removal::Decision;
 use crate::pipeline::run::Run;
 use crate::pipeline::run::state::Due;
@@ -196,7 +196,7 @@ impl Decision for Run {
         if confirm(self, view).await? {
             // A standby's promotion rules must approve before its predecessor leaves.
             if self.workflow.is_promotion() {
-                Sync(Role::Voter).run(self).await?;
+                Sync(JoinRole::Voter).run(self).await?;
             }
             catch_up(self).await?;
         }

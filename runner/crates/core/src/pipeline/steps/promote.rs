@@ -15,7 +15,7 @@ use crate::pipeline::backoff::Backoff;
 use crate::pipeline::gate::{GateDecision, Window};
 use crate::pipeline::journal::Record;
 use crate::pipeline::learner_link::ONE_WAY_TIMEOUT;
-use crate::pipeline::plan::workflow::Role;
+use crate::pipeline::plan::workflow::JoinRole;
 use crate::pipeline::proof::{Gaps, Proof, VoterChange, prove};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
@@ -107,7 +107,7 @@ async fn promote(run: &mut Run, max_voters: Option<usize>) -> Result<String, Fai
             },
         };
         if policy::confirm(run, &view).await? {
-            Sync(Role::Voter).run(run).await?;
+            Sync(JoinRole::Voter).run(run).await?;
             policy::catch_up(run).await?;
             backoff = begin_backoff(run);
             continue;
@@ -171,7 +171,7 @@ fn begin_backoff(run: &Run) -> Backoff {
 pub(super) async fn approved_again(run: &mut Run) -> Result<(), Failure> {
     check::again(run).await?;
     run.member.window = Window::default();
-    Sync(Role::Voter).run(run).await.map(drop)
+    Sync(JoinRole::Voter).run(run).await.map(drop)
 }
 
 fn warn_of_gaps(run: &mut Run, gaps: &Gaps) {

@@ -21,7 +21,7 @@ use crate::pipeline::describe::read_metrics;
 use crate::pipeline::findings::warn;
 use crate::pipeline::gate::{GateDecision, Window};
 use crate::pipeline::learner_link::LinkWatch;
-use crate::pipeline::plan::workflow::Role;
+use crate::pipeline::plan::workflow::JoinRole;
 use crate::pipeline::quiet::{Quiet, Waits};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::Action;
@@ -30,7 +30,7 @@ use crate::terms::{Outcome, SilentLearner, Step};
 use crate::{Failure, message};
 
 /// Waits until the learner is ready for this role. There is nothing to undo.
-pub(in crate::pipeline) struct Sync(pub(in crate::pipeline) Role);
+pub(in crate::pipeline) struct Sync(pub(in crate::pipeline) JoinRole);
 
 /// The shortest time between two reports of progress.
 const TELL_EVERY: Duration = Duration::from_millis(100);
@@ -97,7 +97,7 @@ impl Action for Sync {
             run.member.window.push(seen.sample, &run.plan.limits.gate);
             match run.member.window.judge(&run.plan.limits.gate) {
                 // The plugins decide on promotions.
-                GateDecision::Open if self.0 == Role::Standby => return Ok(watch.summary(lag)),
+                GateDecision::Open if self.0 == JoinRole::Standby => return Ok(watch.summary(lag)),
                 GateDecision::Open => {
                     let asked = Instant::now();
                     if ask(run, id, &mut watch).await? {

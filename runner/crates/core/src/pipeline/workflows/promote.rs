@@ -7,7 +7,7 @@
 use super::ending::{Ending, describe_loss, name_in_command};
 use super::voter;
 use crate::pipeline::Interrupt;
-use crate::pipeline::plan::workflow::{Initiator, Promotion, Role};
+use crate::pipeline::plan::workflow::{Initiator, JoinRole, Promotion};
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, run_steps, undo_step};
 use crate::pipeline::steps::{self, CheckFor, ReplaceBeforePromotion};
@@ -20,7 +20,7 @@ const PREPARATION: [&dyn Action; 6] = [
     &steps::Check(CheckFor::Member),
     &steps::Lock,
     &steps::AdoptLearner,
-    &steps::Sync(Role::Voter),
+    &steps::Sync(JoinRole::Voter),
     &steps::BackupBefore::Promotion,
 ];
 

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use super::{Language, PROJECT_FILE, Project, files, go};
 use runner_config::grants::Capability;
 use runner_core::{Problem, message, runner};
-use runner_host::{Inspection, Role};
+use runner_host::{ComponentReport, Role};
 use wasm_encoder::{ComponentSection as _, CustomSection};
 
 mod c;
@@ -32,7 +32,7 @@ pub struct Job<'a> {
 #[derive(Clone, Debug)]
 pub struct Built {
     /// The description of the component.
-    pub description: Inspection,
+    pub description: ComponentReport,
     /// How long the language's tools took.
     pub took: Duration,
     /// How long it took to compile the component for this machine. The compiled code is kept.
@@ -102,7 +102,7 @@ fn put(from: &Path, place: &Path) -> Result<(), Problem> {
 }
 
 /// Checks that a component keeps the promises of its project file.
-fn keeps_promises(project: &Project, description: &Inspection) -> Result<(), Problem> {
+fn keeps_promises(project: &Project, description: &ComponentReport) -> Result<(), Problem> {
     let file = project.dir.join(PROJECT_FILE);
     let roles: Vec<Role> = project.roles.iter().copied().filter(|role| !description.roles.contains(role)).collect();
     if !roles.is_empty() {

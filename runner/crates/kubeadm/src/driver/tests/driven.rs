@@ -172,11 +172,11 @@ async fn the_program_is_asked_for_its_version_and_its_image() {
         )
     };
     let program = says("v1.34.2");
-    let known = Program::inspect(Path::new(&program)).await.unwrap();
+    let known = KubeadmProgram::inspect(Path::new(&program)).await.unwrap();
     assert_eq!((known.version.text.as_str(), known.version.minor), ("v1.34.2", 34));
     assert_eq!(known.find_etcd_image("v1.34.2", "r.example").await.unwrap(), "r.example/etcd:3.6.5-0");
     let refused = async || {
-        let failure = Program::inspect(Path::new(&program)).await.unwrap_err();
+        let failure = KubeadmProgram::inspect(Path::new(&program)).await.unwrap_err();
         assert_eq!(failure.outcome, Outcome::BadInput);
         failure.message.plain().replace(&folder.path().display().to_string(), "FOLDER")
     };

@@ -36,9 +36,9 @@ fn every_name_that_is_skipped_is_one_that_it_takes() {
 #[test]
 fn its_version_is_understood() {
     for minor in KEPT {
-        assert_eq!(program::Version::of_json(&kept(minor, "version.json")).unwrap().minor, minor);
+        assert_eq!(program::KubeadmVersion::of_json(&kept(minor, "version.json")).unwrap().minor, minor);
     }
     for bad in ["", "{}", r#"{"clientVersion":{"gitVersion":"v2.0.0"}}"#, r#"{"clientVersion":{"gitVersion":"v1.x.0"}}"#] {
-        assert_eq!(program::Version::of_json(bad), None, "{bad}");
+        assert_eq!(program::KubeadmVersion::of_json(bad), None, "{bad}");
     }
 }

@@ -29,7 +29,7 @@ const NEW_LEARNER: i32 = 3;
 
 /// `raftpb.ConfChange`
 #[derive(Message)]
-struct Change {
+struct ConfChange {
     #[prost(int32, tag = "2")]
     kind: i32,
     #[prost(uint64, tag = "3")]
@@ -59,7 +59,7 @@ pub(crate) fn write_fence(folder: &Path, fence: &Fence) -> io::Result<()> {
         let learner = serde_json::json!({ "id": id.0, "peerURLs": [UNUSED_PEER_URL], "isLearner": true });
         for (change, context) in [(NEW_LEARNER, learner.to_string().into_bytes()), (REMOVAL, Vec::new())] {
             index += 1;
-            let data = Change { kind: change, member_id: id.0, context }.encode_to_vec();
+            let data = ConfChange { kind: change, member_id: id.0, context }.encode_to_vec();
             log.push(kind::ENTRY, Some(Entry { kind: CHANGE_OF_MEMBERS, term: fence.term, index, data }.encode_to_vec()));
         }
     }

@@ -7,7 +7,9 @@ use runner_core::pipeline::{JournalState, Operation, Replaced};
 use runner_core::terms::Outcome;
 use runner_core::text::join_for_shell;
 use runner_core::{Failure, message, runner};
-use runner_kubeadm::driver::{CommandLine, DO_NOT_RESET, Done, Folder, Part, Phases, Plan, PlanInput, Program, Secrets};
+use runner_kubeadm::driver::{
+    CommandLine, DO_NOT_RESET, Done, Folder, JoinSecrets, KubeadmProgram, Part, Phases, Plan, PlanInput,
+};
 use runner_kubeadm::node_files::own_cluster::OwnCluster;
 use runner_kubeadm::node_files::{input, same_cluster, shared_certificates};
 use runner_kubeadm::{DefaultAddress, config_map};
@@ -46,10 +48,10 @@ const DEFAULT_API_PORT: u16 = 6443;
 /// What the operator asks for.
 pub struct NodeOrder<'a> {
     pub purpose: NodePurpose,
-    pub secrets: &'a Secrets,
+    pub secrets: &'a JoinSecrets,
     pub documents: Documents,
     pub discovery: Discovery,
-    pub program: Program,
+    pub program: KubeadmProgram,
     pub input: PlanInput<'a>,
     /// The arguments of each of kubeadm's parts.
     pub kubeadm_arguments: &'a [String],
@@ -71,9 +73,9 @@ pub struct NodeOrder<'a> {
 struct NodeJoin<'a> {
     join: &'a JoinRequest,
     purpose: NodePurpose,
-    secrets: &'a Secrets,
+    secrets: &'a JoinSecrets,
     documents: Documents,
-    program: Program,
+    program: KubeadmProgram,
     folder: Folder,
     state: MemberState,
     /// The digest of kubeadm's input.
@@ -495,7 +497,7 @@ impl NodeJoin<'_> {
 
 /// Returns the etcd image that kubeadm would choose for this cluster, or `None` if the ClusterConfiguration sets the
 /// image's tag.
-pub async fn image(program: &Program, cluster: Option<&ClusterDocument>) -> Result<Option<String>, Failure> {
+pub async fn image(program: &KubeadmProgram, cluster: Option<&ClusterDocument>) -> Result<Option<String>, Failure> {
     if cluster.is_some_and(|cluster| cluster.etcd_image_tag.is_some()) {
         return Ok(None);
     }

@@ -1,7 +1,7 @@
 //! What becomes of the node's etcd member.
 
 use runner_core::pipeline::{JournalState, Replaced, observe_led};
-use runner_core::workflow::{RepeatedReplacement, Role, check_continuation, continue_replacement};
+use runner_core::workflow::{JoinRole, RepeatedReplacement, check_continuation, continue_replacement};
 use runner_core::{Failure, message, runner};
 use runner_kubeadm::successor::proof::ProofTerms;
 
@@ -30,7 +30,7 @@ pub struct NodePurpose {
 impl NodePurpose {
     /// Checks that an unfinished run of this node does what these arguments ask for: it is about to go on.
     pub(crate) fn continues(&self, earlier: &JournalState) -> Result<(), Failure> {
-        let role = if self.standby { Role::Standby } else { Role::Voter };
+        let role = if self.standby { JoinRole::Standby } else { JoinRole::Voter };
         check_continuation(earlier, role, self.replace.as_deref())
     }
 
@@ -47,7 +47,7 @@ impl NodePurpose {
             prepared.setup.run.endpoint_check = None;
         }
         if self.standby {
-            prepared.join.role = Role::Standby;
+            prepared.join.role = JoinRole::Standby;
         }
         let Some(old) = &self.replace else { return Ok(()) };
         let view = observe_led(&*prepared.setup.connect(host)?, &prepared.plan.endpoints).await?;
@@ -98,7 +98,7 @@ mod tests {
             let member = Member { id, name, peer_urls: Vec::new(), client_urls: Vec::new(), learner: false };
             Replaced { member, first: true }
         });
-        let beginning = Beginning { plan, join: Join { role: Role::Voter, replaces }, setup: serde_json::Value::Null };
+        let beginning = Beginning { plan, join: Join { role: JoinRole::Voter, replaces }, setup: serde_json::Value::Null };
         let earlier = JournalState { begun: Some(beginning), ..JournalState::default() };
         let failure = purpose.continues(&earlier).err()?;
         Some(format!("{}; {}", failure.message.plain(), failure.hints.plain().join("; ")))

@@ -44,7 +44,7 @@ impl<'a> Messages<'a> {
     }
 }
 
-impl runner_recovery::Host for Messages<'_> {
+impl runner_recovery::RecoveryHost for Messages<'_> {
     fn begin_step(&self, step: Step, text: &str) {
         self.log.lock().start_step(step, text);
         self.host.say_cleaned(format!("{step}: {text}"));

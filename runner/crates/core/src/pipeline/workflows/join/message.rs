@@ -3,7 +3,7 @@
 use crate::cluster::Member;
 use crate::message::Message;
 use crate::pipeline::Conclusion;
-use crate::pipeline::plan::workflow::Role;
+use crate::pipeline::plan::workflow::JoinRole;
 use crate::pipeline::run::Run;
 use crate::pipeline::steps::is_refusal;
 use crate::pipeline::workflows::ending::{Ending, describe_loss, name_in_command};
@@ -36,7 +36,9 @@ pub(super) enum Process {
 impl JoinEnd {
     pub(super) async fn describe(self, run: &mut Run, process: Process) -> Ending {
         match self {
-            Self::Done if run.workflow.is_join_as(Role::Standby) && !run.journal.state().promoted => describe_standby(run),
+            Self::Done if run.workflow.is_join_as(JoinRole::Standby) && !run.journal.state().promoted => {
+                describe_standby(run)
+            }
             Self::Done => voter::succeed(run),
             Self::Paused => describe_pause(run),
             Self::Undone(failure) => describe_undone(run, failure, process).await,

@@ -9,7 +9,7 @@ use super::ending::Ending;
 use super::voter::{self, Settled};
 use crate::Failure;
 use crate::cluster::history::{MemberRequest, MemberRole};
-use crate::pipeline::plan::workflow::Role;
+use crate::pipeline::plan::workflow::JoinRole;
 use crate::pipeline::run::Run;
 use crate::pipeline::step::{Action, run_steps, undo_step};
 use crate::pipeline::steps::{self, CheckFor};
@@ -25,7 +25,7 @@ mod undo;
 pub(in crate::pipeline) async fn run(
     run: &mut Run,
     operation: Operation,
-    role: Role,
+    role: JoinRole,
     launcher: &dyn Launcher,
     interrupt: &Interrupt,
 ) -> Ending {
@@ -55,7 +55,7 @@ fn is_held_by_todays_policy(run: &Run, failure: &Failure) -> bool {
 /// A join whose member is not a voter, as far as is known.
 struct Unpromoted<'a> {
     run: &'a mut Run,
-    role: Role,
+    role: JoinRole,
     launcher: &'a dyn Launcher,
     interrupt: &'a Interrupt,
 }
@@ -76,7 +76,7 @@ impl Unpromoted<'_> {
             return self.fail(failure).await;
         }
 
-        if self.role == Role::Standby && self.stand_by().await {
+        if self.role == JoinRole::Standby && self.stand_by().await {
             let _ = undo_step(self.run, &steps::Lock).await;
             return JoinEnd::Done;
         }
