@@ -41,7 +41,7 @@ stage_install() {
     mv 1.qcow2 installed.qcow2
 }
 
-# What tests/harness/src/systemd.rs takes from systemd and no other stage shows.
+# What tests/harness/src/systemd/mod.rs takes from systemd and no other stage shows.
 check_stand_in_assumptions() {
     local reloads='journalctl --sync; journalctl -o cat _PID=1 | grep ^Reloading | wc -l'
     run "$1" "umask 077; printf '[Service]\nExecStart=true\n[Install]\nWantedBy=multi-user.target\n' > $UNITS/probe.service"
