@@ -91,6 +91,7 @@ fn read_metric_call(part: &IdedExpr) -> Option<MetricUse> {
 fn read_number(part: &IdedExpr) -> Option<f64> {
     match &part.expr {
         Expr::Literal(LiteralValue::Int(number)) => Some(*number.inner() as f64),
+        Expr::Literal(LiteralValue::UInt(number)) => Some(*number.inner() as f64),
         Expr::Literal(LiteralValue::Double(number)) => Some(*number.inner()),
         _ => None,
     }

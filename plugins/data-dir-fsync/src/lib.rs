@@ -9,8 +9,8 @@ use serde::Deserialize;
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct DataDirFsync {
-    /// The directory to write to.
-    pub directory: String,
+    /// The directory to write to, or `None` for the member's.
+    pub directory: Option<String>,
     /// How many writes are timed.
     pub writes: u32,
     /// A 99th percentile above this is a warning.
@@ -21,15 +21,15 @@ pub struct DataDirFsync {
 
 impl Default for DataDirFsync {
     fn default() -> Self {
-        Self { directory: "/var/lib/etcd".to_owned(), writes: 100, warn_ms: 10, error_ms: 50 }
+        Self { directory: None, writes: 100, warn_ms: 10, error_ms: 50 }
     }
 }
 
 impl Plugin for DataDirFsync {
     fn validate(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
-        if !self.directory.starts_with('/') {
-            problems.push(Problem::new("directory", format!("`{}` must begin with `/`", self.directory)));
+        if !self.get_directory().starts_with('/') {
+            problems.push(Problem::new("directory", format!("`{}` must begin with `/`", self.get_directory())));
         }
         if !(10..=1000).contains(&self.writes) {
             problems.push(Problem::new("writes", format!("{} is not in 10 to 1000", self.writes)));
@@ -43,7 +43,7 @@ impl Plugin for DataDirFsync {
 
 impl HealthCheck for DataDirFsync {
     fn check(&self, _: &Cluster, _: &Newcomer) -> Result<Vec<Finding>> {
-        let directory = &self.directory;
+        let directory = self.get_directory();
         let latency = probes::fsync(directory, self.writes).map_err(|failure| match failure.kind {
             FailureKind::NotFound => {
                 let hint = "set `directory` to an existing one on the same disk, and grant that";
@@ -57,6 +57,11 @@ impl HealthCheck for DataDirFsync {
 }
 
 impl DataDirFsync {
+    /// runner fills in the member's directory if it knows that.
+    fn get_directory(&self) -> &str {
+        self.directory.as_deref().unwrap_or("/var/lib/etcd")
+    }
+
     fn judge(&self, latency: Latency) -> Option<Finding> {
         let above = |ms: u32| u64::from(latency.p99_us) > u64::from(ms) * 1000;
         let (severity, bound) = if above(self.error_ms) {
@@ -66,7 +71,7 @@ impl DataDirFsync {
         } else {
             return None;
         };
-        let directory = &self.directory;
+        let directory = self.get_directory();
         let text = format!("synchronous writes in {directory} are slow: {}; p99 should be below {bound} ms", told(latency));
         let remedy = "put etcd's data on a local SSD of its own, or find out what else writes to this disk";
         Some(Finding::new(severity, "fsync-slow", text).remedy(remedy))

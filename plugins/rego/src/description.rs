@@ -1,6 +1,6 @@
 //! Finds what the modules read.
 
-use regorus::unstable::{BoolOp, Expr, Module, Ref};
+use regorus::unstable::{BoolOp, Expr, Module, Ref, Rule, RuleHead};
 use rule_facts::description::Reads;
 use runner_plugin::description::{Description, MetricUse};
 
@@ -12,7 +12,14 @@ pub(crate) fn describe(modules: &[Ref<Module>], asked: &[RuleKind]) -> Descripti
     let mut pending: Vec<&Ref<Expr>> = Vec::new();
     for module in modules {
         pending.extend(module.imports.iter().map(|import| &import.refr));
-        pending.extend(module.policy.iter().flat_map(|rule| list_rule_parts(rule)));
+        for rule in &module.policy {
+            pending.extend(list_rule_parts(rule));
+            match rule.as_ref() {
+                Rule::Spec { head: RuleHead::Func { args, .. }, .. } => pending.extend(args),
+                Rule::Default { value, .. } => pending.push(value),
+                Rule::Spec { .. } => {}
+            }
+        }
     }
 
     let mut reads = Reads::default();

@@ -24,7 +24,7 @@ use super::link::{self, Linked};
 use super::load_error::LoadError;
 use super::loading::Loading;
 use super::record::{PluginIdentity, Question};
-use super::redact::Redactor;
+use super::redact::{Redact as _, Redactor};
 use super::requests::Permission;
 use super::role::Role;
 use super::roles::{Exports, configuration_role, description_role};
@@ -33,7 +33,7 @@ use super::state::Subject;
 use super::text::MAX_TEXT;
 use super::zones::{self, Zones};
 use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
-use runner_config::grants::Capability;
+use runner_config::grants::{Capability, Grants};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::text::one_line;
 
@@ -58,6 +58,13 @@ pub(super) struct Plugin {
     pub(super) disk_note: Option<Finding>,
 }
 
+/// Why a plugin cannot be used.
+pub(super) struct Unloaded {
+    pub(super) problem: Problem,
+    /// What it has said about itself before it failed.
+    pub(super) description: Option<Box<Description>>,
+}
+
 /// A compiled component, and what is known about it.
 pub(super) struct Compiled {
     pub(super) component: Component,
@@ -70,6 +77,12 @@ pub(super) struct Compiled {
     pub(super) not_kept: Option<String>,
     /// Why its cached code was not used, if it was not trusted.
     pub(super) mistrusted: Option<String>,
+}
+
+impl From<Problem> for Unloaded {
+    fn from(problem: Problem) -> Self {
+        Self { problem, description: None }
+    }
 }
 
 impl Plugin {
@@ -199,7 +212,7 @@ pub(super) async fn load(
     components: Arc<Components>,
     mut config: PluginConfig,
     Loading { provider, sink, recorder, without_policy, grant_hint, now, log_dir, .. }: Loading,
-) -> Result<Option<Plugin>, Problem> {
+) -> Result<Option<Plugin>, Unloaded> {
     // An upgrade of runner replaces its built-in plugins, and must not stop the policies that have pinned them.
     let earlier_pin = config.find_earlier_pin().map(str::to_owned);
     let compiling = tokio::task::spawn_blocking({
@@ -218,39 +231,49 @@ pub(super) async fn load(
         _ => error.of(&name),
     };
     let compiled = compiling.await.map_err(|e| refuse(LoadError::Internal(e.to_string())))?.map_err(refuse)?;
-    let prepare = async || {
-        let prepared = provider.prepare(&config.name, &config.grants).await;
-        prepared.map_err(|refused| refuse(LoadError::GrantNotThere(refused.message)))
+    let prepare = async |grants: &Grants| {
+        let prepared = provider.prepare(&name, grants).await;
+        prepared.map_err(|refused| LoadError::GrantNotThere(refused.message))
     };
-    let Some(compiled) = compiled else { return prepare().await.map(|_| None) };
+    let Some(compiled) = compiled else {
+        prepare(&config.grants).await.map_err(refuse)?;
+        return Ok(None);
+    };
     let (mut plugin, missing) =
         link_and_instantiate(engine, &compiled, &config, Granted::These(&config.grants), &provider, &sink)
             .await
             .map_err(refuse)?;
     plugin.callee.now = now;
-    for (name, secret) in prepare().await? {
-        plugin.callee.redactor.learn(&name, &secret);
-    }
     // A setting such as `bearerSecret` only names a secret.
     let mut in_settings = Found::in_settings(&config.settings);
     in_settings.0.retain(|value| !config.grants.secrets.contains_key(value));
     plugin.callee.redactor.learn_credentials(in_settings, false);
 
-    let described = describe(&plugin).await;
+    let described = describe(&mut plugin).await;
     if let Ok(description) = &described {
         description.fill_defaults(&mut config, log_dir.as_deref());
         plugin.callee.reconfigure(&config);
     }
+    let refuse_described =
+        |error| Unloaded { problem: refuse(error), description: described.as_ref().ok().cloned().map(Box::new) };
+    for (name, secret) in prepare(&config.grants).await.map_err(refuse_described)? {
+        plugin.callee.redactor.learn(&name, &secret);
+    }
     plugin.callee.recorder = recorder;
     let mut problems = match plugin.exports.configuration.clone() {
-        Some(configuration) => check_settings(&plugin.callee, configuration).await.map_err(refuse)?,
+        Some(configuration) => check_settings(&plugin.callee, configuration).await.map_err(refuse_described)?,
         None => Vec::new(),
     };
     // Wrong settings are the likelier cause of a failed description, so they are reported first.
     plugin.description = described.map_err(refuse)?;
     plugin.description.complete(&compiled.interface);
     plugin.disk_note = plugin.description.find_disk_note(&config, log_dir.as_deref());
-    problems.extend(plugin.description.list_metric_problems(&config.terms.metrics));
+    let mut of_metrics = plugin.description.list_metric_problems(&config.terms.metrics);
+    of_metrics.redact(&|text, most| plugin.callee.redactor.line(text, most));
+    problems.extend(of_metrics);
+    if !problems.iter().all(SettingProblem::is_doubt) {
+        plugin.description.forget_idle_roles();
+    }
     problems.extend(mistakes::find_secrets_grant(&config.grants));
     for doubt in problems.iter().filter(|problem| problem.is_doubt()) {
         sink.emit(Event::now(doubt.describe_doubt(&config.name).to_event()));
@@ -317,10 +340,13 @@ fn describe_earlier_pin(plugin: &str, pinned: &str) -> EventKind<Message> {
     Finding::warning(Code::BuiltinUpgraded, message).with_remedy(remedy).to_event()
 }
 
-async fn describe(plugin: &Plugin) -> Result<Description, LoadError> {
+/// Asks the plugin to describe itself. It gets no answer to any request, so a description needs no secret and no server.
+pub(super) async fn describe(plugin: &mut Plugin) -> Result<Description, LoadError> {
     let Some(indices) = plugin.exports.description.clone() else { return Ok(Description::default()) };
-    let called = plugin.callee.call(Subject::default(), |guest| Box::pin(description_role::describe(guest, indices)));
-    called.await.result.map_err(LoadError::NotDescribed)
+    let provider = std::mem::replace(&mut plugin.callee.provider, Arc::new(NoCapabilities));
+    let called = plugin.callee.call(Subject::default(), |guest| Box::pin(description_role::describe(guest, indices))).await;
+    plugin.callee.provider = provider;
+    called.result.map_err(LoadError::NotDescribed)
 }
 
 /// Returns the problems with which the plugin is loaded all the same: an upgrade that finds more must not block a repair.

@@ -18,8 +18,9 @@ use tokio_util::task::AbortOnDropHandle;
 use super::cache::Cache;
 use super::components::Components;
 use super::config::PluginConfig;
+use super::description::Description;
 use super::engine::Engine;
-use super::load::{self, Plugin, default_failure_policy};
+use super::load::{self, Plugin, Unloaded, default_failure_policy};
 use super::load_error::{self, LoadError};
 use super::record::Recorder;
 use super::role::Role;
@@ -67,6 +68,7 @@ pub(super) struct Failed {
     failure_policy: Option<FailurePolicy>,
     /// `None` if its component does not tell.
     roles: Option<Vec<Role>>,
+    pub(super) description: Description,
 }
 
 impl Loading {
@@ -91,7 +93,7 @@ impl Loading {
 
     /// Starts to load at once. Dropping the future ends that.
     pub(super) fn start(self, configs: Vec<PluginConfig>) -> impl Future<Output = Loaded> + use<> {
-        let list_failed = |config: &PluginConfig| Failed::new(config, Problem::new(""), None);
+        let list_failed = |config: &PluginConfig| Failed::new(config, Problem::new("").into(), None);
         let all: Vec<_> = configs.iter().map(list_failed).collect();
         let loading = AbortOnDropHandle::new(tokio::spawn(self.load_all(configs)));
         async move {
@@ -131,10 +133,10 @@ impl Loading {
 
         let (mut usable, mut failed, mut uncompiled) = (Vec::new(), Vec::new(), Vec::new());
         for (ended, config) in join_all(loading).await.into_iter().zip(&configs) {
-            match ended.unwrap_or_else(|e| Err(internal(e.to_string()))) {
+            match ended.unwrap_or_else(|e| Err(internal(e.to_string()).into())) {
                 Ok(Some(plugin)) => usable.push(Arc::new(plugin)),
                 Ok(None) => uncompiled.push(config.name.clone()),
-                Err(problem) => failed.push(Failed::new(config, problem, config.list_trusted_roles())),
+                Err(unloaded) => failed.push(Failed::new(config, unloaded, config.list_trusted_roles())),
             }
         }
         Ok(Loaded { usable: usable.into(), failed: failed.into(), uncompiled: uncompiled.into() })
@@ -142,8 +144,11 @@ impl Loading {
 }
 
 impl Failed {
-    fn new(config: &PluginConfig, problem: Problem, roles: Option<Vec<Role>>) -> Self {
-        Self { name: config.name.clone(), mode: config.mode, problem, failure_policy: config.failure_policy, roles }
+    fn new(config: &PluginConfig, Unloaded { problem, description }: Unloaded, roles: Option<Vec<Role>>) -> Self {
+        let mut description = *description.unwrap_or_default();
+        description.forget_idle_roles();
+        let (name, failure_policy) = (config.name.clone(), config.failure_policy);
+        Self { name, mode: config.mode, problem, failure_policy, roles, description }
     }
 
     pub(super) fn may_have(&self, role: Role) -> bool {

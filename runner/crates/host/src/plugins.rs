@@ -26,7 +26,7 @@ use runner_config::grants::{Capability, Grants};
 use runner_core::cluster::{MemberId, View};
 use runner_core::event::{Event, Usage};
 use runner_core::policy::call_facts::CallFacts;
-use runner_core::policy::change::{Change, ChangeContext, Notice, Occasion, Triggers};
+use runner_core::policy::change::{Change, ChangeContext, Notice, Occasion, Participant, Triggers};
 use runner_core::policy::summary::{PluginEntry, UnusablePlugin};
 use runner_core::policy::{Answer, Newcomer, PluginFault, Sample, Verdict};
 use runner_core::ports::Readiness;
@@ -49,10 +49,17 @@ pub struct Plugins {
 /// What the plugins were asked and told in this run, as far as their descriptions need it.
 #[derive(Default)]
 struct History {
-    /// The modes whose health checks were asked.
-    checked: Vec<Mode>,
+    /// What the health checks were asked about. A rehearsal asks about many changes.
+    checked: Vec<Checked>,
     /// The notices, each with its notifier.
     notices: Vec<(String, ToldEvent)>,
+}
+
+#[derive(PartialEq)]
+struct Checked {
+    mode: Mode,
+    joining: Option<String>,
+    leaving: Option<String>,
 }
 
 impl Plugins {
@@ -91,7 +98,9 @@ impl Plugins {
         let Loaded { usable, failed, .. } = self.loaded.clone().await;
         let mut readiness = Readiness::default();
         for plugin in failed.iter() {
-            let has_say = has_say(self.find_triggers(&plugin.name), plugin.mode, change, |role| plugin.may_have(role));
+            readiness.repeats_alerts |= plugin.description.repeats_alerts;
+            let triggers = plugin.description.narrow(self.find_triggers(&plugin.name));
+            let has_say = has_say(&triggers, plugin.mode, change, |role| plugin.may_have(role));
             readiness.unusable.push(UnusablePlugin { problem: plugin.problem.clone(), has_say, is_required: true });
         }
         for plugin in usable.iter() {
@@ -111,8 +120,7 @@ impl Plugins {
             let Some(problem) = plugin.mistake.clone() else { continue };
             // Any role can leak a Secret.
             let may_leak = mistakes::find_secrets_grant(&plugin.callee.identity.grants).is_some();
-            let has_say =
-                may_leak || has_say(&description.narrow(triggers), plugin.mode, change, |role| !description.is_idle(role));
+            let has_say = may_leak || has_say(&description.narrow(triggers), plugin.mode, change, |_| true);
             readiness.mistakes.push(UnusablePlugin { problem, has_say, is_required: false });
         }
         readiness
@@ -144,7 +152,7 @@ impl Plugins {
     ) -> Vec<Answer<Vec<PluginFinding>>> {
         let newcomer = Arc::new(newcomer.clone());
         let (change, context) = (facts.change_or_join(), Arc::new(facts.to_context()));
-        let is_repeated = self.note_check(mode);
+        let is_repeated = self.note_check(mode, &change);
         let is_chosen = |plugin: &str, description: &Description| {
             description.narrow(self.find_triggers(plugin)).judges(&change) && !(is_repeated && description.checks_once)
         };
@@ -205,13 +213,16 @@ impl Plugins {
         answers
     }
 
-    /// Notes that the health checks of this mode are asked. Returns whether they were asked before.
-    fn note_check(&self, mode: Mode) -> bool {
+    /// Notes that the health checks of this mode are asked about this change. Returns whether they were asked about it before.
+    fn note_check(&self, mode: Mode, change: &Change) -> bool {
+        let name = |member: &Participant| member.name.clone();
+        let question =
+            Checked { mode, joining: change.joining.as_ref().map(name), leaving: change.leaving.as_ref().map(name) };
         let checked = &mut self.history.lock().checked;
-        if checked.contains(&mode) {
+        if checked.contains(&question) {
             return true;
         }
-        checked.push(mode);
+        checked.push(question);
         false
     }
 
@@ -288,8 +299,7 @@ impl Plugins {
             }
         });
         let mut answers = join_all(asked).await;
-        let undescribed = Description::default();
-        let failed = failed.iter().filter(|it| it.mode == mode && is_chosen(&it.name, &undescribed) && it.may_have(role));
+        let failed = failed.iter().filter(|it| it.mode == mode && is_chosen(&it.name, &it.description) && it.may_have(role));
         answers.extend(failed.map(|plugin| plugin.answer(role)));
         answers
     }

@@ -19,6 +19,7 @@ use super::record::{CallRecord, Question};
 use super::requests::Permission;
 use super::role::Role;
 use super::roles::{configuration_role, notifier_role};
+use super::setting_problem::SettingProblem;
 use super::source::{PluginSource, digest_text};
 use super::state::Subject;
 use super::wasi;
@@ -155,6 +156,11 @@ impl StandalonePlugin {
         let loaded = load::link_and_instantiate(&self.engine, &self.compiled, &config, granted, &at.provider, &at.sink);
         let (mut plugin, _) = loaded.await.map_err(refuse)?;
         plugin.description = self.description.clone();
+        // A run refuses a plugin that cannot describe itself, so its tests must, too.
+        let described = match question {
+            Question::Settings => load::describe(&mut plugin).await.map(drop),
+            _ => Ok(()),
+        };
         let callee = &mut plugin.callee;
         callee.now = Some(at.now);
         callee.tape = at.wasi_clock;
@@ -171,6 +177,9 @@ impl StandalonePlugin {
                 Some(role) => {
                     let called =
                         callee.call(Subject::default(), |guest| configuration_role::validate(guest, role).boxed()).await;
+                    if called.result.as_ref().is_ok_and(|problems| problems.iter().all(SettingProblem::lets_plugin_load)) {
+                        described.map_err(refuse)?;
+                    }
                     Ok(callee.record(&called, question))
                 }
                 None => Err(lacks()),

@@ -101,6 +101,7 @@ async fn a_guest_that_is_granted_everything_is_answered() {
             members: false,
             targets: vec![stage.target.clone()],
             certificates: folder,
+            member_disk: None,
         }),
         kubernetes: vec![nodes()],
         ..Grants::default()
@@ -138,6 +139,7 @@ async fn a_guest_that_is_granted_other_things_is_denied_each_by_name() {
             members: false,
             targets: vec!["127.0.0.1:1".into()],
             certificates: elsewhere,
+            member_disk: None,
         }),
         kubernetes: vec![KubernetesGrant { names: vec!["cp-2".into()], ..nodes() }],
         ..Grants::default()

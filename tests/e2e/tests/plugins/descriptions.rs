@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use runner_config::capabilities::NoCapabilities;
+use async_trait::async_trait;
+use runner_config::capabilities::{CapabilityProvider, HostError, HostRequest, HostResponse, NoCapabilities};
+use runner_config::grants::Grants;
 use runner_core::cluster::metrics::{MetricQuery, Series};
 use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::message::Message;
@@ -67,6 +69,7 @@ async fn a_metric_that_can_never_be_read_is_a_mistake() {
         ("promotion", "candidate.metric('p9').quantile < 0.016", 1, 0),
         ("promotion", "candidate.metric(\"plain\").quantile < 0.016", 1, 0),
         ("promotion", "candidate.metric('p99').quantile <= 16", 0, 1),
+        ("promotion", "candidate.metric('p99').quantile <= 16u", 0, 1),
         ("checks", "cluster.members.all(m, m.metric('p99').quantile < 0.5)", 1, 0),
         ("modules", "wait if runner.metric(input.candidate, \"p9\").value > 1", 1, 0),
         ("modules", "wait if runner.metric(input.candidate, \"p99\").quantile > 16", 0, 1),
@@ -118,5 +121,42 @@ async fn a_removal_skips_what_says_that_it_is_only_about_joins() {
         let readiness = plugins.wait_until_loaded(&Change::of_kind(ChangeKind::Remove)).await;
         let counts = (readiness.skipped_plugins.len(), readiness.notes.len());
         assert_eq!(counts, (usize::from(is_skipped), usize::from(is_skipped)), "{name} with {triggers:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_misspelt_check_beside_a_promotion_rule_stops_a_removal() {
+    let rules = "wait if input.candidate.name == \"\"\ndenyRemoval contains \"no\" if input.cluster.quorum < 9";
+    let scratch = Scratch::new();
+    let triggers = Triggers { guards_working_voters: true, ..Triggers::default() };
+    let entry = PluginEntry { name: "own".to_owned(), triggers, ..PluginEntry::default() };
+    let plugins = load(configure_rule(&scratch, "modules", rules)).await.0.with_entries(&[entry], Arc::default());
+    let readiness = plugins.wait_until_loaded(&Change::of_kind(ChangeKind::Remove)).await;
+    assert!(readiness.mistakes[0].has_say && readiness.skipped_plugins.is_empty());
+}
+
+#[tokio::test]
+async fn a_notifier_whose_secret_cannot_be_read_still_needs_its_alerts_repeated() {
+    struct WithoutSecrets;
+
+    #[async_trait]
+    impl CapabilityProvider for WithoutSecrets {
+        async fn answer(&self, _: &str, _: &Grants, _: &HostRequest, _: usize) -> Result<HostResponse, HostError> {
+            Err(HostError::denied("nothing answers"))
+        }
+
+        async fn prepare(&self, _: &str, _: &Grants) -> Result<Vec<(String, String)>, HostError> {
+            Err(HostError::denied("the secret cannot be read"))
+        }
+    }
+
+    let scratch = Scratch::new();
+    for (format, repeats_alerts) in [("alertmanager", true), ("slack", false)] {
+        let mut config = copy_builtin(&scratch, "webhook", json!({ "format": format }));
+        let grants = json!({ "http": [{ "hosts": ["alerts.example.com"] }], "secrets": { "url": { "file": "/none" } } });
+        config.grants = serde_json::from_value(grants).unwrap();
+        let loading = Loading::new(Some(compiled_cache()), Arc::new(WithoutSecrets), Arc::new(Doubts::default()));
+        let readiness = Plugins::load(vec![config], loading).wait_until_loaded(&Change::default()).await;
+        assert_eq!((readiness.unusable.len(), readiness.repeats_alerts), (1, repeats_alerts), "{format}");
     }
 }

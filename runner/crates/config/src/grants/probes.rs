@@ -35,6 +35,9 @@ pub struct ProbesGrant {
     /// files, such as private keys.
     #[serde(skip_serializing_if = "Vec::is_empty", deserialize_with = "granted")]
     pub certificates: Vec<PathBuf>,
+    /// The one directory on the joining member's disk that `fsync` also covers. Only runner sets it.
+    #[serde(skip)]
+    pub member_disk: Option<PathBuf>,
 }
 
 /// Reads the operator's targets, and refuses one that could never match.
@@ -90,7 +93,10 @@ impl ProbesGrant {
     ///
     /// The same as for [`for_disk_space`](Self::for_disk_space).
     pub fn for_fsync(&self, directory: &str) -> Result<&Path, HostError> {
-        covering(&self.fsync, directory, "fsync")
+        match &self.member_disk {
+            Some(disk) if disk.as_os_str() == directory && !self.fsync.is_empty() => Ok(disk),
+            _ => covering(&self.fsync, directory, "fsync"),
+        }
     }
 
     /// Returns the granted path that covers `path`.
@@ -148,6 +154,7 @@ mod tests {
             members: false,
             targets: vec!["cp-1:2379".into(), "[fd00::1]:2380".into()],
             certificates: vec!["/etc/kubernetes/pki".into()],
+            member_disk: None,
         }
     }
 

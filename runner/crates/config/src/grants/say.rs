@@ -49,7 +49,7 @@ fn kubernetes(grant: &KubernetesGrant) -> String {
 }
 
 fn probes(grant: &ProbesGrant) -> Vec<String> {
-    let ProbesGrant { fsync, disk_space, memory, members, targets, certificates } = grant;
+    let ProbesGrant { fsync, disk_space, memory, members, targets, certificates, member_disk: _ } = grant;
     let mut all = Vec::new();
     let on = |what: &str, paths: &[PathBuf]| {
         let paths: Vec<_> = paths.iter().map(|path| path.display().to_string()).collect();

@@ -117,7 +117,7 @@ fn is_etcd_covered(grant: &EtcdGrant, allowed: &EtcdGrant) -> bool {
 }
 
 fn are_probes_covered(grant: &ProbesGrant, allowed: &ProbesGrant) -> bool {
-    let ProbesGrant { fsync, disk_space, memory, members, targets, certificates } = grant;
+    let ProbesGrant { fsync, disk_space, memory, members, targets, certificates, member_disk: _ } = grant;
     (!memory || allowed.memory)
         && (!members || allowed.members)
         && is_subset(fsync, &allowed.fsync)

@@ -11,9 +11,6 @@ use serde_json::Value;
 use super::Description;
 use crate::config::PluginConfig;
 
-/// In a grant of `fsync`, this stands for the member's own data directory.
-const USUAL_DATA_DIR: &str = "/var/lib/etcd";
-
 /// A value that a plugin can ask for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -32,7 +29,7 @@ impl Description {
     /// this machine.
     pub fn fill_defaults(&self, config: &mut PluginConfig, log_dir: Option<&Path>) {
         for (setting, value) in &self.defaults {
-            if config.settings.get(setting).is_some() {
+            if !config.settings[setting].is_null() {
                 continue;
             }
             match (value, log_dir) {
@@ -62,15 +59,11 @@ impl Description {
     }
 }
 
-/// A description must not widen a grant, so only a grant for the member's data also covers the nearest existing directory.
 fn fill_data_dir(config: &mut PluginConfig, setting: &str, log_dir: &Path) {
     let Some(disk) = find_nearest_dir(log_dir) else { return };
     config.settings[setting] = disk.to_string_lossy().into();
-    let is_for_member = |granted: &PathBuf| granted == Path::new(USUAL_DATA_DIR) || log_dir.starts_with(granted);
-    if let Some(probes) = &mut config.grants.probes
-        && probes.fsync.iter().any(is_for_member)
-    {
-        probes.fsync.push(disk);
+    if let Some(probes) = &mut config.grants.probes {
+        probes.member_disk = Some(disk);
     }
 }
 
@@ -85,23 +78,27 @@ fn read_device(directory: &Path) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use runner_config::grants::Grants;
     use serde_json::json;
 
     use super::*;
     use crate::PluginSource;
 
     #[test]
-    fn only_a_grant_for_the_members_data_covers_its_disk() {
+    fn a_grant_of_fsync_covers_the_members_disk_and_nothing_below_it() {
         let scratch = tempfile::tempdir().unwrap();
         let disk = scratch.path().canonicalize().unwrap();
-        let log_dir = disk.join("etcd/member");
         let description: Description = serde_json::from_value(json!({ "defaults": { "directory": "data-dir" } })).unwrap();
-        for (granted, is_covered) in [(USUAL_DATA_DIR.into(), true), (disk.join("etcd"), true), ("/proc".into(), false)] {
+        for (probes, is_covered) in [(json!({ "fsync": ["/var/lib/etcd"] }), true), (json!({ "memory": true }), false)] {
             let mut config = PluginConfig::new(PluginSource { path: "disk.wasm".into(), name: None });
-            config.grants = serde_json::from_value(json!({ "probes": { "fsync": [granted] } })).unwrap();
-            description.fill_defaults(&mut config, Some(&log_dir));
+            config.grants = serde_json::from_value(json!({ "probes": probes })).unwrap();
+            description.fill_defaults(&mut config, Some(&disk.join("etcd/member")));
             assert_eq!(config.settings, json!({ "directory": disk }));
-            assert_eq!(config.grants.probes.unwrap().fsync.contains(&disk), is_covered, "{granted:?}");
+
+            let grant = config.grants.probes.unwrap();
+            assert_eq!(grant.for_fsync(disk.to_str().unwrap()).is_ok(), is_covered, "{probes}");
+            assert!(grant.for_fsync(disk.join("other").to_str().unwrap()).is_err());
         }
+        assert!(serde_json::from_value::<Grants>(json!({ "probes": { "memberDisk": "/" } })).is_err());
     }
 }

@@ -5,9 +5,7 @@ use serde::Deserialize;
 
 use super::Description;
 use crate::mistakes::{DOUBT_PREFIX, MISTAKE_PREFIX};
-use crate::redact::Redact;
 use crate::setting_problem::SettingProblem;
-use crate::text::MAX_PATH;
 
 /// No disk or network of a working cluster is this slow, so such a limit was meant in milliseconds.
 const MIN_SUSPICIOUS_SECONDS: f64 = 5.0;
@@ -75,12 +73,5 @@ impl MetricUse {
             ));
         }
         None
-    }
-}
-
-impl Redact for MetricUse {
-    fn redact(&mut self, out: &dyn Fn(&str, usize) -> String) {
-        self.name = out(&self.name, MAX_PATH);
-        self.setting = out(&self.setting, MAX_PATH);
     }
 }

@@ -93,6 +93,11 @@ impl Description {
         Triggers { guards_working_voters: triggers.guards_working_voters && can_guard, ..triggers.clone() }
     }
 
+    /// Lets every role count as one with rules. A misspelt rule looks like no rule, also to the plugin.
+    pub(crate) fn forget_idle_roles(&mut self) {
+        self.idle_roles.clear();
+    }
+
     /// Takes from the component's imports what the plugin has not said.
     pub(crate) fn complete(&mut self, interface: &ComponentInterface) {
         if self.reads.is_none() && interface.imports.iter().any(|import| import.contains("clock")) {
@@ -101,10 +106,7 @@ impl Description {
     }
 }
 
+/// Its names are only looked up. The messages that repeat them are redacted instead.
 impl Redact for Description {
-    fn redact(&mut self, out: &dyn Fn(&str, usize) -> String) {
-        for metric in &mut self.metrics {
-            metric.redact(out);
-        }
-    }
+    fn redact(&mut self, _: &dyn Fn(&str, usize) -> String) {}
 }

@@ -105,19 +105,13 @@ fn every_code_has_an_explanation_and_none_is_left_over() {
 /// A `Failure` is released with open fields, so only this keeps a guard from making a refusal without the type that demands a code.
 #[test]
 fn the_code_of_recover_start_and_leave_refuses_only_with_a_refusal() {
-    let of_core = [
-        "diagnosis",
-        "pipeline/backup.rs",
-        "pipeline/leave.rs",
-        "pipeline/removal.rs",
-        "pipeline/removal",
-        "pipeline/start.rs",
-    ];
+    let of_core = ["diagnosis", "pipeline/backup.rs", "pipeline/leave.rs", "pipeline/removal", "pipeline/start.rs"];
     let of_steps = ["backup", "discover", "policy", "remove"].map(|step| format!("pipeline/steps/{step}.rs"));
     let of_core =
         of_core.map(str::to_owned).into_iter().chain(of_steps).map(|path| format!("runner/crates/core/src/{path}"));
     let of_commands = ["leave", "recover", "remove", "start"].map(|name| format!("runner/src/cli/commands/{name}.rs"));
-    for path in of_core.chain(of_commands).chain(["node", "recovery"].map(|name| format!("runner/crates/{name}/src"))) {
+    let of_crates = ["node/src", "recovery/src", "kubeadm/src/node_files", "kubeadm/src/shim", "kubeadm/src/successor"];
+    for path in of_core.chain(of_commands).chain(of_crates.map(|path| format!("runner/crates/{path}"))) {
         assert!(read_sources(&path).iter().all(|source| !source.contains("CheckRefused")), "{path}: use Refusal::new");
     }
 }

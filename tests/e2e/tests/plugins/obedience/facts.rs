@@ -32,13 +32,15 @@ async fn the_disk_check_measures_the_members_disk() {
     let check_with = async |directory: &str| {
         let settings = format!("{{warnMs: 9000, errorMs: 9000, writes: 10{directory}}}");
         let plugin = format!(
-            "\n  - {{source: 'builtin:data-dir-fsync', settings: {settings}, grants: {{probes: {{fsync: [/var/lib/etcd, /proc]}}}}}}"
+            "\n  - {{source: 'builtin:data-dir-fsync', settings: {settings}, grants: {{probes: {{fsync: [/proc]}}}}}}"
         );
         run(&stage, Some(&write_policy(&stage.cluster.scratch, "disk", &plugin)), &["check"]).await
     };
 
     let measured = stage.node.data_dir.ancestors().find(|folder| folder.exists()).unwrap().canonicalize().unwrap();
-    assert_says(&check_with("").await.expect_code(0), &format!("10 writes in {}", measured.display()));
+    for unset in ["", ", directory: null"] {
+        assert_says(&check_with(unset).await.expect_code(0), &format!("10 writes in {}", measured.display()));
+    }
     assert_says(&check_with(", directory: /proc").await, "disk-not-checked");
 }
 
