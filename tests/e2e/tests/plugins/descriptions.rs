@@ -13,7 +13,7 @@ use runner_core::event::{Event, EventKind, EventSink};
 use runner_core::message::Message;
 use runner_core::policy::change::{Change, ChangeKind, Triggers};
 use runner_core::policy::summary::PluginEntry;
-use runner_harness::{Scratch, compiled_cache};
+use runner_harness::{Scratch, compiled_plugins};
 use runner_host::{Builtin, Input, Loading, PluginConfig, PluginSource, Plugins, Role};
 use serde_json::{Value, json};
 
@@ -46,7 +46,7 @@ fn configure_rule(scratch: &Scratch, setting: &str, rule: &str) -> PluginConfig 
 
 async fn load(config: PluginConfig) -> (Plugins, Arc<Doubts>) {
     let sink = Arc::new(Doubts::default());
-    let plugins = Plugins::load(vec![config], Loading::new(Some(compiled_cache()), Arc::new(NoCapabilities), sink.clone()));
+    let plugins = Plugins::load(vec![config], Loading::new(compiled_plugins(), Arc::new(NoCapabilities), sink.clone()));
     plugins.ready().await.unwrap();
     (plugins, sink)
 }
@@ -86,7 +86,7 @@ async fn a_metric_that_can_never_be_read_is_a_mistake() {
 async fn only_the_rules_count_and_not_their_comments_or_messages() {
     let scratch = Scratch::new();
     for (setting, rule, idle_role, reads_clock) in [
-        ("checks", "cluster.id != 'not now'", Role::Promotion, false),
+        ("checks", "newcomer.name != 'not now'", Role::Promotion, false),
         ("checks", "time.getHours() < 18", Role::Promotion, true),
         ("promotion", "now > 0", Role::HealthCheck, true),
         ("modules", "# no time to wait\ndeny contains \"wait for now\" if input.cluster.quorum > 9", Role::Promotion, false),
@@ -155,7 +155,7 @@ async fn a_notifier_whose_secret_cannot_be_read_still_needs_its_alerts_repeated(
         let mut config = copy_builtin(&scratch, "webhook", json!({ "format": format }));
         let grants = json!({ "http": [{ "hosts": ["alerts.example.com"] }], "secrets": { "url": { "file": "/none" } } });
         config.grants = serde_json::from_value(grants).unwrap();
-        let loading = Loading::new(Some(compiled_cache()), Arc::new(WithoutSecrets), Arc::new(Doubts::default()));
+        let loading = Loading::new(compiled_plugins(), Arc::new(WithoutSecrets), Arc::new(Doubts::default()));
         let readiness = Plugins::load(vec![config], loading).wait_until_loaded(&Change::default()).await;
         assert_eq!((readiness.unusable.len(), readiness.repeats_alerts), (1, repeats_alerts), "{format}");
     }
