@@ -39,7 +39,12 @@ impl InstalledNode {
 
     async fn find_programs(&self, request: &Request, given: &GivenPrograms) -> Result<Programs, Problem> {
         let (etcd, etcdutl) = (given.etcd.as_deref(), given.etcdutl.as_deref());
-        let found = Programs::find(&self.installation, etcd, etcdutl, request.restores_database()).await;
+        let find = || Programs::find(&self.installation, etcd, etcdutl, request.restores_database());
+        let mut found = find().await;
+        if found.is_err() {
+            // A container that keeps crashing may have ended while its programs were checked.
+            found = find().await;
+        }
         let Err(problem) = found else { return found };
         let needs_only_bump =
             request.snapshot.is_none() && Programs::find(&self.installation, etcd, etcdutl, false).await.is_ok();
@@ -157,6 +162,10 @@ impl Node for InstalledNode {
     }
 
     async fn secure_programs(&self, request: &Request, given: &GivenPrograms, folder: &Path) -> Result<Programs, Problem> {
+        if let Ok(programs) = self.find_programs(request, given).await?.secure(folder) {
+            return Ok(programs);
+        }
+        // A container that keeps crashing may end between the check and the copy.
         self.find_programs(request, given).await?.secure(folder)
     }
 
