@@ -59,6 +59,8 @@ fn init_refuses_a_node_whose_member_has_lost_its_data() {
 
         // The hint for a cluster that is gone.
         let _ = fs::remove_file(first.systemd.units.join("etcd.service"));
+        // The stand-in shows a deleted unit until a reload, and another test's real unit makes runner ask for that name.
+        first.systemd.systemctl(&["daemon-reload"]);
         fs::remove_dir_all(first.node.state_dir.join("first")).unwrap();
         run(first.init(), 0).await;
     });
