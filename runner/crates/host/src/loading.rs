@@ -69,6 +69,8 @@ pub(super) struct Failed {
     /// `None` if its component does not tell.
     roles: Option<Vec<Role>>,
     pub(super) description: Description,
+    /// Whether it may need an alert again once it loads.
+    pub(super) may_repeat_alerts: bool,
 }
 
 impl Loading {
@@ -145,10 +147,14 @@ impl Loading {
 
 impl Failed {
     fn new(config: &PluginConfig, Unloaded { problem, description }: Unloaded, roles: Option<Vec<Role>>) -> Self {
+        let may_repeat_alerts = match &description {
+            Some(description) => description.repeats_alerts,
+            None => roles.as_ref().is_none_or(|roles| roles.contains(&Role::Notifier)),
+        };
         let mut description = *description.unwrap_or_default();
         description.forget_idle_roles();
         let (name, failure_policy) = (config.name.clone(), config.failure_policy);
-        Self { name, mode: config.mode, problem, failure_policy, roles, description }
+        Self { name, mode: config.mode, problem, failure_policy, roles, description, may_repeat_alerts }
     }
 
     pub(super) fn may_have(&self, role: Role) -> bool {

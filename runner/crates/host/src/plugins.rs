@@ -98,7 +98,7 @@ impl Plugins {
         let Loaded { usable, failed, .. } = self.loaded.clone().await;
         let mut readiness = Readiness::default();
         for plugin in failed.iter() {
-            readiness.repeats_alerts |= plugin.description.repeats_alerts;
+            readiness.repeats_alerts |= plugin.may_repeat_alerts;
             let triggers = plugin.description.narrow(self.find_triggers(&plugin.name));
             let has_say = has_say(&triggers, plugin.mode, change, |role| plugin.may_have(role));
             readiness.unusable.push(UnusablePlugin { problem: plugin.problem.clone(), has_say, is_required: true });

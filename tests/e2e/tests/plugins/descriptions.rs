@@ -160,3 +160,15 @@ async fn a_notifier_whose_secret_cannot_be_read_still_needs_its_alerts_repeated(
         assert_eq!((readiness.unusable.len(), readiness.repeats_alerts), (1, repeats_alerts), "{format}");
     }
 }
+
+#[tokio::test]
+async fn a_notifier_that_could_not_be_described_may_need_its_alerts_repeated() {
+    let scratch = Scratch::new();
+    // Without its grants, neither plugin is linked.
+    for (name, repeats_alerts) in [("webhook", true), ("time-offset", false)] {
+        let loading = Loading::new(compiled_plugins(), Arc::new(NoCapabilities), Arc::new(Doubts::default()));
+        let plugins = Plugins::load(vec![copy_builtin(&scratch, name, json!({}))], loading);
+        let readiness = plugins.wait_until_loaded(&Change::default()).await;
+        assert_eq!((readiness.unusable.len(), readiness.repeats_alerts), (1, repeats_alerts), "{name}");
+    }
+}
