@@ -44,6 +44,12 @@ pub fn target_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target").canonicalize().expect("the workspace has a target directory")
 }
 
+/// Returns a guest's component with another digest. A reference plugin then counts as a team's own, which a node must compile.
+pub fn read_own_build(name: &str) -> Vec<u8> {
+    let empty_custom_section = vec![0, 1, 0];
+    [std::fs::read(guest(name)).unwrap(), empty_custom_section].concat()
+}
+
 /// `RUNNER_CACHE_DIR` for the runners that tests start: each guest is compiled once for all of them, most before the
 /// first test begins.
 pub fn compiled_cache() -> PathBuf {

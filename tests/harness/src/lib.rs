@@ -13,7 +13,7 @@ pub mod terminal;
 pub use at_once::at_once;
 pub use binaries::{
     EtcdBinary, cargo, compiled_cache, compiled_plugins, etcd_versions, etcdctl, every_minor, find_etcdutl, find_guest,
-    guest, newest, of_minor, repository, runner_bin, target_dir,
+    guest, newest, of_minor, read_own_build, repository, runner_bin, target_dir,
 };
 pub use cluster::{ClusterOptions, RealCluster, connect};
 pub use control_plane::{ControlPlane, Parts, RealNode, note};

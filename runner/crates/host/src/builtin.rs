@@ -5,11 +5,11 @@ use std::path::Path;
 
 use runner_config::policy::Source;
 
+use super::engine::Code;
 use super::load_error::LoadError;
 use super::source::Embedded;
 
 /// A reference plugin.
-#[derive(Debug)]
 pub struct Builtin {
     /// Its name, without `builtin:`.
     pub name: &'static str,
@@ -17,6 +17,8 @@ pub struct Builtin {
     pub component: Embedded,
     /// Its page in Markdown: a title, what it is for, an example and its settings.
     pub manual: &'static str,
+    /// What the build script has compiled the component to.
+    code: &'static [u8],
 }
 
 macro_rules! embed {
@@ -25,6 +27,7 @@ macro_rules! embed {
             name: $name,
             component: Embedded(include_bytes!(concat!("../../../../plugins/builtin/", $name, ".wasm"))),
             manual: include_str!(concat!("../../../../plugins/", $name, "/README.md")),
+            code: include_bytes!(concat!(env!("OUT_DIR"), "/", $name, ".cwasm")),
         }),*]
     };
 }
@@ -73,6 +76,14 @@ impl Builtin {
         let Some(digits) = digest.strip_prefix("sha256:") else { return false };
         let is_released = RELEASED_DIGESTS.lines().any(|line| line.split_once("  ") == Some((digits, self.name)));
         is_released && digest != self.component.digest()
+    }
+
+    /// Returns the compiled code of this component, if a built-in plugin has exactly these bytes.
+    #[allow(unsafe_code, reason = "nobody can check compiled code; this code is part of the program")]
+    pub(super) fn find_code(component: &[u8]) -> Option<Code<'static>> {
+        let builtin = BUILTINS.iter().find(|builtin| builtin.component.0 == component)?;
+        // SAFETY: the build script has made the code from this component.
+        Some(unsafe { Code::kept(builtin.code) })
     }
 
     /// Returns `None` for the path of a file, and fails for an unknown name.

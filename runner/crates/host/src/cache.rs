@@ -1,4 +1,4 @@
-//! A cache of compiled components: compiling a JavaScript or Python guest takes seconds, reading it back milliseconds.
+//! A cache of compiled components: compiling a JavaScript or Python guest takes much longer than reading it back.
 //!
 //! Compiled code runs with all of runner's rights, so this is strict. The directory and its files must belong to
 //! runner's user and be writable by no other, the digest of each file's content is checked, and on any doubt the
@@ -19,8 +19,10 @@ use runner_core::private_folder::Folder;
 /// The first bytes of a cache file. They change with the layout: magic, digest of the rest, the rest.
 const MAGIC: &[u8; 16] = b"runner-cwasm-01\n";
 
-/// Largest file that is read back, in bytes. A Python guest's is about 40 MB.
-const MAX_SIZE: u64 = 1 << 30;
+const EXTENSION: &str = ".cwasm";
+
+/// The most compiled code that a cache keeps, in bytes.
+pub(super) const MAX_BYTES: u64 = 512 << 20;
 
 /// A private directory of compiled components.
 pub(super) struct Cache {
@@ -50,12 +52,15 @@ impl Cache {
     ///
     /// Fails with the reason if there is a cached file that cannot be trusted. It must not be used.
     pub(super) fn get(&self, engine: &Engine, component: &[u8; 32]) -> Result<Option<Component>, String> {
-        let content = match self.folder.read(&file_name(engine.compatibility(), component), MAX_SIZE) {
+        let name = file_name(engine.compatibility(), component);
+        let content = match self.folder.read(&name, MAX_BYTES) {
             Ok(content) => content,
             Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(e) => return Err(e.to_string()),
         };
         let code = verified(&content).ok_or("its content does not match its digest")?;
+        // A cache that cannot be written to drops no file either.
+        let _ = self.folder.touch(&name);
         // SAFETY: the code comes from a file that only our user can write, in a directory that only our user can write, and
         // its digest was checked. The file's name depends on what the code must fit, and wasmtime checks that again.
         #[allow(unsafe_code, reason = "nobody can check compiled code; this is the one place that vouches for a file")]
@@ -63,10 +68,20 @@ impl Cache {
         engine.load(&code).map(Some).map_err(|_| "wasmtime does not accept it".to_owned())
     }
 
-    /// Stores a compiled component in one step: no reader ever sees half a file.
+    /// Stores a compiled component in one step: no reader ever sees half a file. Drops the files that have been unused for
+    /// the longest time, if the cache is too large then.
     pub(super) fn put(&self, engine: &Engine, component: &[u8; 32], code: &Code<'_>) -> io::Result<()> {
-        let content = [MAGIC, &Sha256::digest(code.bytes())[..], code.bytes()].concat();
-        self.folder.write(&file_name(engine.compatibility(), component), &content)
+        let parts = [MAGIC, &Sha256::digest(code.bytes())[..], code.bytes()];
+        if parts.iter().map(|part| part.len() as u64).sum::<u64>() > MAX_BYTES {
+            return Err(io::Error::other("the code is larger than the whole cache"));
+        }
+        // etcd may have its log on this disk, and would wait for a flush. The digest shows what a crash has damaged.
+        self.folder.write_unflushed(&file_name(engine.compatibility(), component), &parts)?;
+
+        let Some(_tidying) = self.folder.begin_tidying()? else { return Ok(()) };
+        let mut files = self.folder.list_files()?;
+        files.retain(|file| file.name.ends_with(EXTENSION));
+        self.folder.keep_newest(files, MAX_BYTES)
     }
 }
 
@@ -82,7 +97,7 @@ pub(super) fn file_name(compatibility: impl Hash, component: &[u8; 32]) -> Strin
     let mut key = Sha(Sha256::new_with_prefix(component));
     compatibility.hash(&mut key);
     env!("CARGO_PKG_VERSION").hash(&mut key);
-    hex::encode(key.0.finalize()) + ".cwasm"
+    hex::encode(key.0.finalize()) + EXTENSION
 }
 
 impl Hasher for Sha {

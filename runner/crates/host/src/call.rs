@@ -13,7 +13,7 @@ use wasmtime::{Store, UpdateDeadline};
 
 use super::config::PluginConfig;
 use super::cpu::{CpuMeter, Metered};
-use super::engine::Engine;
+use super::executable::Executable;
 use super::limits::{Hit, Limits};
 use super::log::GuestLog;
 use super::record::{CallRecord, Exchange, PluginIdentity, Question, Recordable, Recorder};
@@ -33,7 +33,7 @@ use runner_core::terms::FaultKind;
 /// What is needed to call a plugin in any role.
 pub(super) struct Callee {
     pub(super) name: Arc<str>,
-    pub(super) engine: Arc<Engine>,
+    pub(super) executable: Arc<Executable>,
     pub(super) pre: InstancePre<Ctx>,
     pub(super) limits: Limits,
     pub(super) settings: Arc<str>,
@@ -94,13 +94,13 @@ impl Callee {
 
     /// Makes a fresh instance and lets `work` call it. Whatever the guest does, this returns within the wall-clock
     /// limit (plus one tick of the epoch), and nothing of the guest is left afterwards. Dropping the future ends the
-    /// call. If more calls are running than the pool has room for, which no run does, this first waits for the others.
+    /// call. If more calls are running than the pool has room for, this first waits for the others.
     pub(super) async fn call<T, W>(&self, subject: Subject, work: W) -> Called<T>
     where
         T: Redact + Send,
         W: for<'a> FnOnce(Guest<'a>) -> BoxFuture<'a, wasmtime::Result<Result<T, String>>> + Send,
     {
-        let _room = self.engine.room(self.pre.engine()).await;
+        let _room = self.executable.engine.room(self.pre.engine()).await;
         let started = Instant::now();
         let now = self.now.unwrap_or_else(clock::today);
         let limits = &self.limits;
@@ -119,7 +119,7 @@ impl Callee {
         let cpu = Arc::new(CpuMeter::default());
         let mut store = self.store(Ctx::new(limits, self.given(&log, &redactor, subject.clone()), now, world), &cpu);
 
-        let ticking = self.engine.ticking();
+        let ticking = self.executable.engine.ticking();
         let guest = async {
             let instance = self.pre.instantiate_async(&mut store).await?;
             store.data_mut().entered = true;

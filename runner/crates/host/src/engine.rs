@@ -3,14 +3,13 @@
 use std::borrow::Cow;
 use std::hash::Hash;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
-use std::thread::JoinHandle;
 use std::time::Duration;
 
 use tokio::sync::{Semaphore, SemaphorePermit};
+use wasmtime::CodeBuilder;
 use wasmtime::component::Component;
-use wasmtime::{CodeBuilder, Config};
 
-use super::pool;
+use super::{engine_config, pool};
 
 /// How often a running guest is interrupted, to check its processor time and to let other tasks run. With 5 ms, a guest
 /// that computes delays its neighbours by no more than that, and the cost of the check (under a microsecond) is
@@ -21,7 +20,10 @@ const TICK: Duration = Duration::from_millis(5);
 /// the next sample is usually judged within a tenth of a second.
 const AWAKE: u32 = 60;
 
-/// Runs all plugins of a run.
+/// All plugins of this process share it, because a component can only run in the engine that has loaded it.
+static ENGINE: parking_lot::Mutex<Option<Arc<Engine>>> = parking_lot::Mutex::new(None);
+
+/// Runs plugins.
 pub(super) struct Engine {
     /// Takes memories, tables and stacks from a pool. `None` if this machine has no room for one.
     pooled: Option<wasmtime::Engine>,
@@ -30,10 +32,9 @@ pub(super) struct Engine {
     /// How many more calls the pool has room for.
     room: Semaphore,
     shared: Arc<Shared>,
-    thread: Option<JoinHandle<()>>,
 }
 
-/// The compiled code of a component. It was made by [`Engine::compile`] in this process or an earlier one.
+/// The compiled code of a component. It was made by [`Engine::compile`] in this process or an earlier one, or by the build script.
 pub(super) struct Code<'a>(Cow<'a, [u8]>);
 
 /// Keeps the epoch moving until it is dropped.
@@ -49,29 +50,30 @@ struct State {
     calls: usize,
     /// Whether the thread sleeps until it is woken.
     asleep: bool,
-    stop: bool,
 }
 
 impl Engine {
-    /// Creates the engines for this number of plugins, and their thread. The thread sleeps when there are no calls, and
-    /// ends with the engine.
-    pub(super) fn new(plugins: usize) -> wasmtime::Result<Self> {
-        let mut config = Config::new();
-        config.wasm_component_model(true).epoch_interruption(true);
-        // The component model's own interface supports only 32-bit memories, and no toolchain for it produces others.
-        config.wasm_memory64(false);
-        // Stripped guests have no function names to show. A trap's kind and the plugin's last log lines tell more.
-        config.wasm_backtrace_max_frames(None);
+    /// Returns the engine of this process, and creates it at the first call.
+    pub(super) fn get() -> wasmtime::Result<Arc<Self>> {
+        let mut engine = ENGINE.lock();
+        match &*engine {
+            Some(engine) => Ok(Arc::clone(engine)),
+            None => Ok(Arc::clone(engine.insert(Arc::new(Self::new()?)))),
+        }
+    }
+
+    /// Also starts the engine's thread, which sleeps when there are no calls.
+    fn new() -> wasmtime::Result<Self> {
+        let mut config = engine_config::create();
         let plain = wasmtime::Engine::new(&config)?;
-        let calls = pool::calls(plugins);
         // A pool reserves much of the address space, which a limit or a small processor may not allow.
-        let pooled = wasmtime::Engine::new(config.allocation_strategy(pool::of(calls))).ok();
+        let pooled = wasmtime::Engine::new(config.allocation_strategy(pool::create())).ok();
         let shared = Arc::new(Shared { state: Mutex::default(), changed: Condvar::new() });
-        let thread = std::thread::Builder::new().name("plugin-epoch".into()).spawn({
+        std::thread::Builder::new().name("plugin-epoch".into()).spawn({
             let (engines, shared) = ([Some(plain.clone()), pooled.clone()], shared.clone());
             move || shared.tick(|| engines.iter().flatten().for_each(wasmtime::Engine::increment_epoch))
         })?;
-        Ok(Self { pooled, plain, room: Semaphore::new(calls as usize), shared, thread: Some(thread) })
+        Ok(Self { pooled, plain, room: Semaphore::new(pool::CALLS as usize), shared })
     }
 
     /// Compiles a component. Takes seconds if it is large.
@@ -87,7 +89,7 @@ impl Engine {
     /// Fails if another version of wasmtime made the code, or one with other settings.
     #[allow(unsafe_code, reason = "wasmtime cannot check compiled code; `Code` vouches for it")]
     pub(super) fn load(&self, code: &Code<'_>) -> wasmtime::Result<Component> {
-        // SAFETY: a `Code` holds only what `compile` made, see `Code::kept`. wasmtime checks that the settings are the
+        // SAFETY: a `Code` holds only what wasmtime has compiled, see `Code::kept`. wasmtime checks that the settings are the
         // same; where memory comes from is not among them.
         let load = |engine| unsafe { Component::deserialize(engine, &code.0) };
         match self.pooled.as_ref().map(load) {
@@ -117,11 +119,11 @@ impl Engine {
 }
 
 impl<'a> Code<'a> {
-    /// Takes compiled code that was kept in a file.
+    /// Takes compiled code that was kept in a file or in the program.
     ///
     /// # Safety
     ///
-    /// The bytes must be those of [`Self::bytes`], of this process or an earlier one.
+    /// The bytes must be those of [`Self::bytes`], of this process or an earlier one, or the build script's.
     #[allow(unsafe_code, reason = "wasmtime cannot check compiled code; the caller vouches for it")]
     pub(super) unsafe fn kept(bytes: &'a [u8]) -> Self {
         Self(Cow::Borrowed(bytes))
@@ -136,7 +138,7 @@ impl Shared {
     fn tick(&self, increment: impl Fn()) {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let mut idle = 0;
-        while !state.stop {
+        loop {
             if idle > AWAKE {
                 state.asleep = true;
                 state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner);
@@ -153,7 +155,7 @@ impl Shared {
     fn update(&self, change: impl FnOnce(&mut State)) {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         change(&mut state);
-        if state.asleep || state.stop {
+        if state.asleep {
             self.changed.notify_one();
         }
     }
@@ -162,36 +164,5 @@ impl Shared {
 impl Drop for Ticking<'_> {
     fn drop(&mut self) {
         self.0.update(|state| state.calls -= 1);
-    }
-}
-
-impl Drop for Engine {
-    fn drop(&mut self) {
-        self.shared.update(|state| state.stop = true);
-        if let Some(thread) = self.thread.take() {
-            // Joining fails only if the thread panicked, and then the thread is gone as well.
-            let _ = thread.join();
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_thread_ends_with_the_engine_busy_or_not() {
-        let engine = Engine::new(1).unwrap();
-        let shared = engine.shared.clone();
-        drop(engine.ticking());
-        drop(engine);
-        assert_eq!(Arc::strong_count(&shared), 1);
-
-        let engine = Engine::new(1).unwrap();
-        let shared = engine.shared.clone();
-        std::mem::forget(engine.ticking());
-        std::thread::sleep(3 * TICK);
-        drop(engine);
-        assert_eq!(Arc::strong_count(&shared), 1);
     }
 }

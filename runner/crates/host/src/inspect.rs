@@ -8,10 +8,10 @@ use runner_core::message::{Message, Renderer};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::components::Compiled;
 use super::config::PluginConfig;
-use super::engine::Engine;
 use super::interface_name::{Granted, InterfaceName};
-use super::load::{self, Compiled};
+use super::load;
 use super::load_error::LoadError;
 use super::role::Role;
 use super::source::{PluginSource, digest_text};
@@ -98,12 +98,12 @@ impl ComponentReport {
 /// with the reasons.
 pub fn inspect(path: impl AsRef<Path>, cache_dir: Option<&Path>) -> Result<ComponentReport, Problem> {
     let source = PluginSource { path: path.as_ref().to_owned(), name: None };
-    let (engine, compiled) = load::compile_alone(&source, cache_dir)?;
+    let compiled = Compiled::read(&source, cache_dir)?;
     let internal = |e: String| LoadError::Internal(e).of(&source.name());
     let mut refusals = compiled.interface.refusals(Granted::Looking);
     let mut missing = Vec::new();
     if refusals.is_empty() {
-        match try_start(&engine, &compiled, PluginConfig::new(source.clone())).map_err(internal)? {
+        match try_start(&compiled, PluginConfig::new(source.clone())).map_err(internal)? {
             Ok(names) => missing = names,
             Err(error) => refusals.push(error),
         }
@@ -113,17 +113,12 @@ pub fn inspect(path: impl AsRef<Path>, cache_dir: Option<&Path>) -> Result<Compo
 
 /// Instantiates the component on a separate thread, because the current thread may belong to a runtime that does not
 /// allow it to block.
-fn try_start(
-    engine: &Arc<Engine>,
-    compiled: &Compiled,
-    config: PluginConfig,
-) -> Result<Result<Vec<String>, LoadError>, String> {
+fn try_start(compiled: &Compiled, config: PluginConfig) -> Result<Result<Vec<String>, LoadError>, String> {
     let sink: Arc<dyn EventSink<Message>> = Arc::new(NullSink);
     let provider: Arc<dyn CapabilityProvider> = Arc::new(NoCapabilities);
     let start = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().map_err(|e| e.to_string())?;
-        let started =
-            runtime.block_on(load::link_and_instantiate(engine, compiled, &config, Granted::Looking, &provider, &sink));
+        let started = runtime.block_on(load::link_and_instantiate(compiled, &config, Granted::Looking, &provider, &sink));
         Ok(started.map(|(_, missing)| missing))
     };
     let ended = std::thread::scope(|scope| scope.spawn(start).join());

@@ -37,6 +37,8 @@ mod cpu;
 mod credentials;
 mod description;
 mod engine;
+mod engine_config;
+mod executable;
 mod fault;
 mod handles;
 mod inspect;

@@ -1,41 +1,33 @@
 //! Loads a plugin from a file: reads it, compiles it (or takes compiled code from the cache), links it, instantiates it
 //! once, and lets it check its settings.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use runner_core::code::Code;
 use runner_core::message::Message;
 use serde_json::Value;
-use wasmtime::component::Component;
 
 use super::bindings::exports::runner::plugin::configuration;
-use super::cache::Cache;
 use super::call::Callee;
-use super::components::Components;
+use super::components::{Compiled, Components};
 use super::config::PluginConfig;
 use super::credentials::Found;
 use super::description::Description;
-use super::engine::Engine;
-use super::interface::ComponentInterface;
 use super::interface_name::Granted;
 use super::judgement::EntryTerms;
 use super::link::{self, Linked};
-use super::load_error::LoadError;
+use super::load_error::{LoadError, describe_causes};
 use super::loading::Loading;
 use super::record::{PluginIdentity, Question};
 use super::redact::{Redact as _, Redactor};
 use super::requests::Permission;
 use super::role::Role;
 use super::roles::{Exports, configuration_role, description_role};
-use super::source::{self, Bytes, PluginSource};
+use super::source;
 use super::state::Subject;
-use super::text::MAX_TEXT;
-use super::zones::{self, Zones};
 use runner_config::capabilities::{CapabilityProvider, NoCapabilities};
 use runner_config::grants::{Capability, Grants};
 use runner_core::event::{Event, EventKind, EventSink};
-use runner_core::text::one_line;
 
 use super::setting_problem::SettingProblem;
 use super::{mistakes, wasi};
@@ -65,20 +57,6 @@ pub(super) struct Unloaded {
     pub(super) description: Option<Box<Description>>,
 }
 
-/// A compiled component, and what is known about it.
-pub(super) struct Compiled {
-    pub(super) component: Component,
-    pub(super) interface: ComponentInterface,
-    pub(super) digest: [u8; 32],
-    pub(super) size: usize,
-    /// The time zone database, if the component can open files.
-    pub(super) zones: Option<Arc<Zones>>,
-    /// Why its compiled code was not cached, if that failed.
-    pub(super) not_kept: Option<String>,
-    /// Why its cached code was not used, if it was not trusted.
-    pub(super) mistrusted: Option<String>,
-}
-
 impl From<Problem> for Unloaded {
     fn from(problem: Problem) -> Self {
         Self { problem, description: None }
@@ -101,53 +79,9 @@ pub(super) fn default_failure_policy(role: Role) -> FailurePolicy {
     }
 }
 
-/// Size in bytes from which on a component takes a second or more to compile. A QuickJS guest has 1.6 MB.
-const LONG: usize = 1 << 20;
-
-/// Takes a component's compiled code from the cache, or compiles it if it may. Calls `long` with the size before it compiles a
-/// large component.
-pub(super) fn compile(
-    engine: &Engine,
-    Bytes { bytes, digest }: &Bytes,
-    cache: Option<&Cache>,
-    may_compile: bool,
-    long: &dyn Fn(u64),
-) -> Result<Option<Compiled>, LoadError> {
-    let (mut not_kept, mut mistrusted) = (None, None);
-    let kept = cache.map_or(Ok(None), |cache| cache.get(engine, digest));
-    let component = match kept.unwrap_or_else(|why| {
-        mistrusted = Some(why);
-        None
-    }) {
-        Some(component) => component,
-        None if !may_compile => return Ok(None),
-        None => {
-            if bytes.len() >= LONG {
-                long(bytes.len() as u64);
-            }
-            let code = engine.compile(bytes).map_err(|e| invalid(&e))?;
-            not_kept = cache.and_then(|cache| cache.put(engine, digest, &code).err()).map(|e| e.to_string());
-            engine.load(&code).map_err(|e| LoadError::Internal(chain(&e)))?
-        }
-    };
-    let interface = ComponentInterface::of(&component, bytes);
-    let zones = interface.imports_interface(zones::INTERFACE).then(|| Zones::provide(cache.map(Cache::path))).transpose();
-    let zones = zones.map_err(|error| LoadError::Internal(format!("cannot write the time zone database: {error}")))?;
-    Ok(Some(Compiled {
-        interface,
-        zones: zones.map(Arc::new),
-        component,
-        digest: *digest,
-        size: bytes.len(),
-        not_kept,
-        mistrusted,
-    }))
-}
-
 /// Links a compiled component and instantiates it once, because the types of its roles are only compared then. Also
 /// returns the names of its imports that this runner lacks.
 pub(super) async fn link_and_instantiate(
-    engine: &Arc<Engine>,
     compiled: &Compiled,
     config: &PluginConfig,
     granted: Granted<'_>,
@@ -164,13 +98,13 @@ pub(super) async fn link_and_instantiate(
         Value::Object(_) => config.settings.to_string().into(),
         _ => return Err(LoadError::SettingsNotAnObject),
     };
-    let Linked { pre, missing } =
-        link::link(&compiled.component, &compiled.interface, granted).map_err(|e| LoadError::WrongShape(chain(&e)))?;
+    let Linked { pre, missing } = link::link(&compiled.executable.component, &compiled.interface, granted)
+        .map_err(|e| LoadError::WrongShape(describe_causes(&e)))?;
     let mut plugin = Plugin {
-        exports: Exports::find(&pre, &compiled.interface).map_err(|e| LoadError::WrongShape(chain(&e)))?,
+        exports: Exports::find(&pre, &compiled.interface).map_err(|e| LoadError::WrongShape(describe_causes(&e)))?,
         callee: Callee {
             name: config.name.as_str().into(),
-            engine: engine.clone(),
+            executable: Arc::clone(&compiled.executable),
             pre,
             limits: config.limits.clone(),
             settings: settings.clone(),
@@ -223,7 +157,6 @@ pub(super) async fn load(
             components.get(&config, pinned.as_deref(), &long)
         }
     });
-    let Components { engine, cache, .. } = &*components;
     let (name, path) = (config.name.clone(), config.path.clone());
     let refuse = |error: LoadError| match &grant_hint {
         Some(hint) if error.lacks_grant() => Problem { hints: vec![hint.clone()], ..error.of(&name) },
@@ -240,9 +173,7 @@ pub(super) async fn load(
         return Ok(None);
     };
     let (mut plugin, missing) =
-        link_and_instantiate(engine, &compiled, &config, Granted::These(&config.grants), &provider, &sink)
-            .await
-            .map_err(refuse)?;
+        link_and_instantiate(&compiled, &config, Granted::These(&config.grants), &provider, &sink).await.map_err(refuse)?;
     plugin.callee.now = now;
     // A setting such as `bearerSecret` only names a secret.
     let mut in_settings = Found::in_settings(&config.settings);
@@ -282,17 +213,16 @@ pub(super) async fn load(
     if let Some(pinned) = earlier_pin {
         sink.emit(Event::now(describe_earlier_pin(&config.name, &pinned)));
     }
-    let not_kept = compiled.not_kept.as_ref().or(cache.as_ref().err());
     sink.emit(Event::now(EventKind::PluginLoaded {
         plugin: config.name.clone(),
         roles: compiled.interface.roles.iter().map(Role::to_string).collect(),
         digest: source::digest_text(&compiled.digest),
-        notes: notes(&compiled, &config, &missing, not_kept),
+        notes: notes(&compiled, &config, &missing),
     }));
     Ok(Some(plugin))
 }
 
-fn notes(compiled: &Compiled, config: &PluginConfig, missing: &[String], not_kept: Option<&String>) -> Vec<String> {
+fn notes(compiled: &Compiled, config: &PluginConfig, missing: &[String]) -> Vec<String> {
     let interface = &compiled.interface;
     let mut notes = Vec::new();
     if !missing.is_empty() {
@@ -308,11 +238,8 @@ fn notes(compiled: &Compiled, config: &PluginConfig, missing: &[String], not_kep
     for capability in Capability::GRANTABLE.into_iter().filter(|c| config.grants.has(*c) && !usable.contains(c)) {
         notes.push(format!("is granted `{}` and does not ask for it", capability.name()));
     }
-    if let Some(why) = &compiled.mistrusted {
+    if let Some(why) = &compiled.executable.mistrusted {
         notes.push(format!("its cached compiled code was not used, and it was compiled again: {why}"));
-    }
-    if let Some(why) = not_kept {
-        notes.push(format!("its compiled code cannot be cached, so it is compiled every time: {why}"));
     }
     notes
 }
@@ -325,7 +252,7 @@ pub(super) fn newer(missing: &[String]) -> String {
 async fn check_types(plugin: &Plugin) -> Result<(), LoadError> {
     let exports = plugin.exports.clone();
     let called = plugin.callee.call(Subject::default(), |guest| {
-        Box::pin(async move { Ok(exports.check_types(guest.store, guest.instance).map_err(|e| chain(&e))) })
+        Box::pin(async move { Ok(exports.check_types(guest.store, guest.instance).map_err(|e| describe_causes(&e))) })
     });
     called.await.result.map_err(|fault| match fault.kind {
         FaultKind::Error => LoadError::WrongShape(fault.message),
@@ -359,26 +286,4 @@ async fn check_settings(callee: &Callee, indices: configuration::GuestIndices) -
         Ok(problems) => Err(LoadError::BadSettings(problems)),
         Err(fault) => Err(LoadError::SettingsNotChecked(fault)),
     }
-}
-
-/// Returns an error with all its causes, on one line.
-fn chain(error: &wasmtime::Error) -> String {
-    one_line(&format!("{error:#}"), MAX_TEXT)
-}
-
-/// Returns why a file that begins like a component is not a valid one.
-fn invalid(error: &wasmtime::Error) -> LoadError {
-    let text = chain(error);
-    if text.contains("unexpected end") { LoadError::Truncated } else { LoadError::Invalid(text) }
-}
-
-/// Compiles a component outside of a run, with an engine of its own. A cache that cannot be used is ignored.
-pub(super) fn compile_alone(source: &PluginSource, cache_dir: Option<&Path>) -> Result<(Arc<Engine>, Compiled), Problem> {
-    let engine = Arc::new(Engine::new(1).map_err(|error| LoadError::Internal(error.to_string()).of(&source.name()))?);
-    let cache = cache_dir.and_then(|dir| Cache::open(dir).ok());
-    let compiled =
-        source::read(&source.path).and_then(|component| compile(&engine, &component, cache.as_ref(), true, &|_| ()));
-    let compiled =
-        compiled.and_then(|compiled| compiled.ok_or_else(|| LoadError::Internal("it was not compiled".to_owned())));
-    Ok((engine, compiled.map_err(|error| error.of(&source.name()))?))
 }

@@ -218,6 +218,11 @@ fn problems(problems: &[SettingProblem]) -> String {
     text
 }
 
+/// Returns an error with all its causes, on one line.
+pub(super) fn describe_causes(error: &wasmtime::Error) -> String {
+    runner_core::text::one_line(&format!("{error:#}"), super::text::MAX_TEXT)
+}
+
 #[cfg(test)]
 mod tests {
     use runner_core::message::testing::Plain as _;

@@ -15,11 +15,9 @@ use runner_core::terms::{FailurePolicy, FaultKind, Mode};
 use tokio::sync::Semaphore;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::cache::Cache;
 use super::components::Components;
 use super::config::PluginConfig;
 use super::description::Description;
-use super::engine::Engine;
 use super::load::{self, Plugin, Unloaded, default_failure_policy};
 use super::load_error::{self, LoadError};
 use super::record::Recorder;
@@ -32,7 +30,7 @@ const MAX_CONCURRENT_LOADS: usize = 8;
 #[derive(Clone)]
 pub struct Loading {
     /// Where compiled code is kept. It is created if it does not exist. A directory that other users can write to is not used, and
-    /// the plugins' notes say so.
+    /// a warning says so.
     pub cache_dir: Option<PathBuf>,
     /// Answers what the plugins ask of the world.
     pub provider: Arc<dyn CapabilityProvider>,
@@ -40,7 +38,7 @@ pub struct Loading {
     pub sink: Arc<dyn EventSink<Message>>,
     /// Receives every call.
     pub recorder: Option<Arc<dyn Recorder>>,
-    /// If not, a plugin without compiled code in the cache is left out once its digest and its grants are checked.
+    /// If not, a plugin that would have to be compiled is left out once its digest and its grants are checked.
     pub may_compile: bool,
     /// The names of the plugins that were given on the command line, where they can get no grants.
     pub without_policy: Arc<[String]>,
@@ -116,14 +114,8 @@ impl Loading {
         let twice = configs.iter().filter(|c| !names.insert(&c.name)).map(|c| LoadError::SameName.of(&c.name));
         load_error::join(twice.collect()).map_or(Ok(()), Err)?;
 
-        let (plugins, cache_dir) = (configs.len(), self.cache_dir.clone());
-        let prepared = tokio::task::spawn_blocking(move || {
-            let open = |dir: PathBuf| Cache::open(&dir).map_err(|e| format!("{}: {e}", dir.display()));
-            (Engine::new(plugins), cache_dir.map(open).transpose())
-        });
         let internal = |e: String| Problem::new(format!("plugins cannot be run on this machine: {e}"));
-        let (engine, cache) = prepared.await.map_err(|e| internal(e.to_string()))?;
-        let components = Arc::new(Components::new(engine.map_err(|e| internal(e.to_string()))?, cache, self.may_compile));
+        let components = Arc::new(Components::new(self.cache_dir.clone(), self.may_compile));
         let turns = Arc::new(Semaphore::new(MAX_CONCURRENT_LOADS));
         let loading = configs.iter().map(|config| {
             let (turns, loading) = (Arc::clone(&turns), load::load(Arc::clone(&components), config.clone(), self.clone()));

@@ -11,22 +11,18 @@ const MEMORIES: u32 = 4;
 const TABLES: u32 = 8;
 const CORE_INSTANCES: u32 = 64;
 
-/// How many calls the pool has room for. A plugin can be asked about a sample, receive events, and check its settings at
-/// the same time. Further calls wait for room.
-pub(super) fn calls(plugins: usize) -> u32 {
-    u32::try_from(plugins.saturating_mul(4)).unwrap_or(u32::MAX).clamp(8, 1000)
-}
+/// How many calls of the whole process the pool has room for. A plugin can be asked about a sample, receive events, and check its
+/// settings at the same time, and a policy may have 250 plugins. Further calls wait for room.
+pub(super) const CALLS: u32 = if cfg!(test) { 64 } else { 1000 };
 
-/// A pool for this number of calls. The numbers of parts are such that a call that has room finds them all.
-pub(super) fn of(calls: u32) -> InstanceAllocationStrategy {
+/// The numbers of parts are such that a call that has room finds them all.
+pub(super) fn create() -> InstanceAllocationStrategy {
     let mut pool = PoolingAllocationConfig::new();
-    pool.total_component_instances(calls).total_stacks(calls);
-    pool.total_core_instances(calls * CORE_INSTANCES).max_core_instances_per_component(CORE_INSTANCES);
-    pool.total_memories(calls * MEMORIES).max_memories_per_component(MEMORIES).max_memories_per_module(MEMORIES);
-    pool.total_tables(calls * TABLES).max_tables_per_component(TABLES).max_tables_per_module(TABLES);
+    pool.total_component_instances(CALLS).total_stacks(CALLS);
+    pool.total_core_instances(CALLS * CORE_INSTANCES).max_core_instances_per_component(CORE_INSTANCES);
+    pool.total_memories(CALLS * MEMORIES).max_memories_per_component(MEMORIES).max_memories_per_module(MEMORIES);
+    pool.total_tables(CALLS * TABLES).max_tables_per_component(TABLES).max_tables_per_module(TABLES);
     pool.table_elements(TABLE_ELEMENTS).table_keep_resident(4 << 10);
-    // A memory that the same plugin has used is ready sooner, so each plugin may keep its own.
-    pool.max_unused_warm_slots(calls * MEMORIES);
     // `pagemap_scan` would save a call another third of its time. But it resets only pages that are present, and one that the
     // kernel has swapped out or is moving would keep what this call wrote (`reset_with_pagemap`, wasmtime 48).
     pool.into()

@@ -7,13 +7,13 @@ use futures::FutureExt;
 use jiff::Timestamp;
 use runner_core::message::Message;
 
+use super::components::Compiled;
 use super::config::PluginConfig;
 use super::description::Description;
-use super::engine::Engine;
 use super::interface_name::Granted;
 use super::judgement::EntryTerms;
 use super::limits::Limits;
-use super::load::{self, Compiled};
+use super::load;
 use super::load_error::LoadError;
 use super::record::{CallRecord, Question};
 use super::requests::Permission;
@@ -31,7 +31,6 @@ use runner_core::policy::change::{Change, ChangeContext};
 
 /// A compiled component that is asked outside of any run.
 pub struct StandalonePlugin {
-    engine: Arc<Engine>,
     compiled: Arc<Compiled>,
     path: std::path::PathBuf,
     name: String,
@@ -73,9 +72,8 @@ impl StandalonePlugin {
     /// Fails if the file cannot be read or is not a component.
     pub fn load(path: &Path, name: Option<&str>, cache_dir: Option<&Path>) -> Result<Self, Problem> {
         let source = PluginSource { path: path.to_owned(), name: name.map(str::to_owned) };
-        let (engine, compiled) = load::compile_alone(&source, cache_dir)?;
+        let compiled = Compiled::read(&source, cache_dir)?;
         Ok(Self {
-            engine,
             compiled: Arc::new(compiled),
             name: source.name(),
             path: source.path,
@@ -87,10 +85,8 @@ impl StandalonePlugin {
     /// Returns the same compiled component as the plugin of this entry in a policy.
     #[must_use]
     pub fn for_entry(&self, config: &PluginConfig, description: Description) -> Self {
-        let (engine, compiled) = (Arc::clone(&self.engine), Arc::clone(&self.compiled));
         Self {
-            engine,
-            compiled,
+            compiled: Arc::clone(&self.compiled),
             path: self.path.clone(),
             name: config.name.clone(),
             terms: config.terms.clone(),
@@ -153,7 +149,7 @@ impl StandalonePlugin {
             ..PluginConfig::new(PluginSource { path: self.path.clone(), name: None })
         };
         let granted = if at.grants.is_some() { Granted::These(&grants) } else { Granted::Looking };
-        let loaded = load::link_and_instantiate(&self.engine, &self.compiled, &config, granted, &at.provider, &at.sink);
+        let loaded = load::link_and_instantiate(&self.compiled, &config, granted, &at.provider, &at.sink);
         let (mut plugin, _) = loaded.await.map_err(refuse)?;
         plugin.description = self.description.clone();
         // A run refuses a plugin that cannot describe itself, so its tests must, too.

@@ -15,8 +15,8 @@ use runner_core::policy::call_facts::CallFacts;
 use runner_core::policy::change::{Change, ChangeKind, InitiatorKind};
 use runner_core::ports::PolicyEngine as _;
 use runner_core::terms::Mode;
-use runner_core::{Failure, Problem, clock, message, runner};
-use runner_host::{Builtin, Input, Loading, Plugins};
+use runner_core::{Failure, Problem, clock, message};
+use runner_host::{Input, Loading, Plugins};
 use tokio::time::timeout;
 
 use crate::Policy;
@@ -147,12 +147,7 @@ impl Stage<'_> {
                 let need = if plugin.metrics.is_empty() { "use its grants" } else { "read the members' metrics" };
                 rehearsal.skipped.push(message!("{name}, which would {need}"));
             } else if uncompiled.contains(name) {
-                let mut text = message!("{name}, which no check or change on this node has compiled yet");
-                // An upgrade replaces the built-in plugins, and the operator then needs the rehearsal most.
-                if let Some(builtin) = Builtin::find(&plugin.path) {
-                    text.push(message!("; {} compiles it", runner!(PluginInspect, builtin.source())));
-                }
-                rehearsal.skipped.push(text);
+                rehearsal.skipped.push(message!("{name}, which no check or change on this node has compiled yet"));
             } else if may_read_clock(plugin, &plugins).await {
                 rehearsal.clock_readers.push(name.clone());
             }

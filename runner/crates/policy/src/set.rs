@@ -194,7 +194,8 @@ impl PolicySet {
             Files::Read => Renewal::Always,
         };
         let open_supply = || PolicySupply::new(&own.source.store, defaults);
-        if let Some(stored) = self.sources.stored.renew(stored, renewal, open_supply, progress).await {
+        let cluster = own.source.backup_subfolder.as_deref();
+        if let Some(stored) = self.sources.stored.renew(cluster, stored, renewal, open_supply, progress).await {
             sources.get_or_insert_with(|| self.sources.clone()).stored = stored;
         }
         Ok(sources.map(Self::resolve))

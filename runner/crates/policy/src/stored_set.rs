@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use runner_core::Failure;
 use runner_core::cluster::policy_keys::{StoredEntry, StoredPolicy};
+use runner_launch::blocking;
 use runner_supply::ProgressFn;
 use tokio::time::Instant;
 
@@ -65,8 +66,10 @@ impl StoredSet {
     }
 
     /// Returns the set for these keys, or `None` if this one still holds. Fetches the signed policies that the node lacks.
+    /// `cluster` is the cluster's name in a watcher's list.
     pub(super) async fn renew(
         &self,
+        cluster: Option<&str>,
         entries: &[StoredEntry],
         renewal: Renewal,
         open_supply: impl FnOnce() -> PolicySupply,
@@ -102,6 +105,13 @@ impl StoredSet {
                 }
             }
             set.add(stored, obtained);
+        }
+        // A key that cannot be read may name any policy.
+        if (set.trust.is_some() || self.trust.is_some()) && entries.iter().all(Result::is_ok) {
+            let policies = entries.iter().flatten().chain(set.usable.iter().map(|(stored, _)| stored));
+            let artifacts = Vec::from_iter(policies.filter_map(|policy| policy.artifact.clone()));
+            let cluster = cluster.map(str::to_owned);
+            blocking(move || supply.keep_only(cluster.as_deref(), &artifacts)).await;
         }
         Some(set)
     }

@@ -33,6 +33,7 @@ mod lock;
 mod oci;
 mod payload;
 mod policy_bundle;
+mod pruning;
 mod reference;
 mod resolve;
 mod signature;
@@ -41,6 +42,7 @@ mod sigstore;
 mod store;
 #[cfg(test)]
 mod tests;
+mod users;
 
 /// A function that reports progress, one line per call.
 pub type ProgressFn<'a> = &'a (dyn Fn(&str) + Send + Sync);

@@ -64,6 +64,7 @@ impl PolicyBundle {
             };
             components.push((name, component));
         }
+        let _writing = store.begin_writing()?;
         components.iter().try_for_each(|(name, component)| store.write(name, component))?;
         verified.keep(store)
     }

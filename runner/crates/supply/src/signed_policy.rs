@@ -23,7 +23,7 @@ pub(super) const MAX_KEPT_BYTES: u64 = 2 * MAX_DOCUMENT_BYTES + signature::MAX_S
 /// The version of the document, and of the file that keeps it.
 const VERSION: u64 = 1;
 
-const FILE_SUFFIX: &str = ".policy.json";
+pub(super) const FILE_SUFFIX: &str = ".policy.json";
 
 const MAX_REASON_CHARS: usize = 200;
 
@@ -141,7 +141,11 @@ impl UnverifiedPolicy {
 
     /// Lists the components that the policy claims to have.
     pub(super) fn list_claimed_digests(&self) -> Result<BTreeSet<Digest>, String> {
-        decode::<PolicyDocument>(self.document.as_bytes()).map(|document| document.list_digests())
+        self.read_claimed_document().map(|document| document.list_digests())
+    }
+
+    pub(super) fn read_claimed_document(&self) -> Result<PolicyDocument, String> {
+        decode(self.document.as_bytes())
     }
 
     /// Verifies that this key has signed the artifact with the reference's digest, and that the document is that artifact's.
@@ -189,6 +193,12 @@ impl SignedPolicy {
         Ok(missing)
     }
 
+    /// Makes this the store's newest version of the policy, as if it had just been fetched.
+    pub fn renew(&self, store: &Store) {
+        // A store that cannot be written to drops no file either.
+        let _ = store.folder.touch(&name_file(&self.manifest));
+    }
+
     /// Writes the document with its signature into the store.
     pub(super) fn keep(&self, store: &Store) -> Result<(), SupplyError> {
         store.write(&name_file(&self.manifest), &self.encode())
@@ -211,7 +221,7 @@ pub(super) fn refuse_artifact(reference: &Reference, why: &str) -> SupplyError {
     SupplyError::Unusable(Problem::new(format!("{reference} is not a policy: {why}")).hint(hint))
 }
 
-fn name_file(manifest: &Digest) -> String {
+pub(super) fn name_file(manifest: &Digest) -> String {
     format!("sha256-{}{FILE_SUFFIX}", manifest.hex())
 }
 

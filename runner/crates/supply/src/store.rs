@@ -1,6 +1,6 @@
 //! The plugin store: components and signatures by digest, and the lock that says what they are.
 //!
-//! No file is ever removed. A journal, a recording or a cluster's policy may need it, and the store knows none of them.
+//! Only [`Store::prune`] removes a file.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -9,12 +9,12 @@ use super::candidate::Candidate;
 use super::lock::{self, Entry, Lock};
 use super::signature::{self, Signature};
 use super::{Digest, SupplyError, check};
-use runner_core::private_folder::{Folder, Held, is_draft};
+use runner_core::private_folder::{Folder, Held};
 
 /// A private folder of accepted plugins.
 #[derive(Debug)]
 pub struct Store {
-    folder: Folder,
+    pub(super) folder: Folder,
 }
 
 /// The right to change a store. No other process has it until this is dropped.
@@ -99,6 +99,11 @@ impl Store {
         self.folder.write(name, bytes).map_err(|e| unusable(self.path(), &e))
     }
 
+    /// Keeps the store from being pruned, while files are written that nothing names yet.
+    pub(super) fn begin_writing(&self) -> Result<Held, SupplyError> {
+        self.folder.begin_writing().map_err(|e| unusable(self.path(), &e))
+    }
+
     /// The path of an entry's component. The file is not checked.
     pub(crate) fn component_path(&self, entry: &Entry) -> PathBuf {
         self.locate_component(&entry.digest)
@@ -176,12 +181,13 @@ impl LockedStore<'_> {
     ///
     /// The store cannot be written to. In that case nothing is accepted.
     pub fn accept(&mut self, candidates: &[Candidate]) -> Result<(), SupplyError> {
+        let writing = self.store.begin_writing()?;
         let mut lock = self.lock.clone();
         for candidate in candidates {
             self.write_files(candidate)?;
             lock.put(candidate.entry.clone());
         }
-        self.commit(lock)
+        self.commit(lock, writing)
     }
 
     /// Accepts a further version of an accepted plugin. The name still stands for the version that has it.
@@ -191,9 +197,10 @@ impl LockedStore<'_> {
     /// No plugin has the candidate's name, or the store cannot be written to.
     pub fn accept_other_version(&mut self, candidate: &Candidate) -> Result<(), SupplyError> {
         let mut lock = self.copy_lock_with(&candidate.entry.name)?;
+        let writing = self.store.begin_writing()?;
         self.write_files(candidate)?;
         lock.put_other(candidate.entry.clone());
-        self.commit(lock)
+        self.commit(lock, writing)
     }
 
     /// Ends the acceptance of all versions of a plugin but the one that has its name, and returns them.
@@ -204,7 +211,7 @@ impl LockedStore<'_> {
     pub fn remove_other_versions(&mut self, name: &str) -> Result<Vec<Entry>, SupplyError> {
         let mut lock = self.copy_lock_with(name)?;
         let removed = lock.remove_others(name);
-        self.commit(lock)?;
+        self.commit(lock, self.store.begin_writing()?)?;
         Ok(removed)
     }
 
@@ -216,7 +223,7 @@ impl LockedStore<'_> {
     pub fn remove(&mut self, name: &str) -> Result<Entry, SupplyError> {
         let mut lock = self.lock.clone();
         let entry = lock.remove(name).ok_or_else(|| SupplyError::NotLocked(name.to_owned()))?;
-        self.commit(lock)?;
+        self.commit(lock, self.store.begin_writing()?)?;
         Ok(entry)
     }
 
@@ -235,7 +242,7 @@ impl LockedStore<'_> {
         Ok(())
     }
 
-    fn commit(&mut self, lock: Lock) -> Result<(), SupplyError> {
+    fn commit(&mut self, lock: Lock, writing: Held) -> Result<(), SupplyError> {
         // The file may still have the versions of a plugin that an earlier release has removed.
         let has_others_file = self.store.path().join(lock::OTHER_VERSIONS_FILE).exists();
         if has_others_file || !lock.list_other_versions().is_empty() {
@@ -243,11 +250,10 @@ impl LockedStore<'_> {
         }
         self.store.write(lock::FILE, lock.to_text().as_bytes())?;
         self.lock = lock;
+        drop(writing);
 
         // A leftover is never read, so a failure does not matter.
-        for name in self.store.list_files().iter().filter(|name| is_draft(name)) {
-            let _ = self.store.folder.remove(name);
-        }
+        let _ = self.store.folder.begin_tidying();
         Ok(())
     }
 }
@@ -262,6 +268,6 @@ pub(super) fn signature_file(digest: &Digest) -> String {
     format!("sha256-{}.signature.json", digest.hex())
 }
 
-fn unusable(path: &Path, error: &io::Error) -> SupplyError {
+pub(super) fn unusable(path: &Path, error: &io::Error) -> SupplyError {
     SupplyError::Store { path: path.to_owned(), reason: error.to_string() }
 }

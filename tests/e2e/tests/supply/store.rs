@@ -2,11 +2,11 @@
 //! bundled. If anything is not as it was accepted, the plugin is refused with its own message.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use runner_harness::{Finished, Registry, SOON, Scratch, Spawned, Tls, guest, runner_bin, trust_no_ca};
+use runner_harness::{Finished, Registry, SOON, Scratch, Spawned, Tls, guest, read_own_build, runner_bin, trust_no_ca};
 use serde_json::Value;
 
 /// Keys for these tests only, created with `openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256` and
@@ -200,10 +200,10 @@ async fn what_was_inspected_is_compiled_for_whoever_comes_next() {
     let place = Place::new();
     let registry = Registry::start(&place.scratch, "registry", Tls::Off, false).await;
     let reference = registry.reference("a/steady-sync:1");
-    let file = place.copy("steady-sync", "steady-sync.wasm");
+    let file = place.scratch.write("steady-sync.wasm", read_own_build("steady-sync")).display().to_string();
     let kept = || {
         let files = fs::read_dir(place.scratch.join("cache/plugins")).unwrap().map(|entry| entry.unwrap());
-        files.map(|file| (file.file_name(), file.metadata().unwrap().modified().unwrap())).collect::<Vec<_>>()
+        files.map(|file| (file.file_name(), file.metadata().unwrap().ino())).collect::<Vec<_>>()
     };
     let inspect = ["plugin", "inspect", &file];
     let said = place.done(&inspect).await.stdout;
@@ -212,6 +212,12 @@ async fn what_was_inspected_is_compiled_for_whoever_comes_next() {
     assert_eq!(place.done(&inspect).await.stdout, said);
     place.done(&["plugin", "push", &file, &reference, "--plain-http"]).await;
     assert_eq!(kept(), compiled, "nothing was compiled anew");
+
+    // Every command tells of a cache that takes no file.
+    let cache = place.scratch.join("cache/plugins");
+    fs::set_permissions(&cache, fs::Permissions::from_mode(0o777)).unwrap();
+    let inspected = place.done(&inspect).await;
+    assert!(inspected.stderr.contains(cache.to_str().unwrap()) && inspected.stdout == said, "{inspected:?}");
 }
 
 #[tokio::test]

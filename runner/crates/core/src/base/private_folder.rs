@@ -1,9 +1,11 @@
 //! A private folder: only the current user can write to it, files are written whole, and links are never followed.
 
+use std::cmp::Reverse;
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use rustix::fs::{AtFlags, Dir, FileType, FlockOperation, Mode, OFlags, flock, fsync, open, openat, renameat, unlinkat};
 
@@ -23,10 +25,20 @@ pub struct Folder {
     handle: File,
 }
 
-/// Keeps other processes from changing the folder until it is dropped. The kernel releases it when the process ends,
-/// however it ends.
+/// A lock that lasts until it is dropped. The kernel releases it when the process ends, however it ends.
 #[derive(Debug)]
 pub struct Held(#[cfg_attr(not(test), expect(dead_code, reason = "holding it is its use"))] LockableFile);
+
+/// A file in a folder.
+#[derive(Clone, Debug)]
+pub struct ListedFile {
+    /// Its name.
+    pub name: String,
+    /// Its size.
+    pub bytes: u64,
+    /// When it was last written or touched.
+    pub used_at: SystemTime,
+}
 
 impl Folder {
     /// Opens the folder, and creates it (mode 0700) if it does not exist.
@@ -67,38 +79,47 @@ impl Folder {
         let flags = OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::RDWR | OFlags::CREATE;
         let file = File::from(openat(&self.handle, BUSY, flags, Mode::RUSR | Mode::WUSR)?);
         ours(&file, FileType::RegularFile)?;
-        match flock(&file, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => Ok(Some(Held(file.into()))),
-            Err(rustix::io::Errno::WOULDBLOCK) => Ok(None),
-            Err(e) => Err(e.into()),
+        try_lock(file)
+    }
+
+    /// Keeps everybody from tidying the folder. Waits while somebody does.
+    pub fn begin_writing(&self) -> io::Result<Held> {
+        let handle = self.open_file(".")?;
+        handle.lock_shared()?;
+        Ok(Held(handle.into()))
+    }
+
+    /// Keeps everybody from writing, and removes the drafts of processes that were killed. Returns `None` if somebody is
+    /// writing now.
+    pub fn begin_tidying(&self) -> io::Result<Option<Held>> {
+        let Some(held) = try_lock(self.open_file(".")?)? else { return Ok(None) };
+        for draft in self.names()?.iter().filter(|name| is_draft(name)) {
+            self.remove(draft)?;
         }
+        Ok(Some(held))
     }
 
     /// Reads a whole file of at most `limit` bytes that only the current user can write to.
     pub fn read(&self, name: &str, limit: u64) -> io::Result<Vec<u8>> {
-        // Not blocking: if another process had put a pipe there, opening it would wait for its writer.
-        let flags = OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::RDONLY | OFlags::NONBLOCK;
-        let file = openat(&self.handle, name, flags, Mode::empty()).map_err(|e| match e {
-            rustix::io::Errno::LOOP => refused("it is a link"),
-            other => other.into(),
-        })?;
-        let file = File::from(file);
+        let file = self.open_file(name)?;
         ours(&file, FileType::RegularFile)?;
         crate::user_file::read_open(file, limit)
     }
 
     /// Writes a whole file (mode 0600) in one step, and makes sure that it is on the disk.
     pub fn write(&self, name: &str, content: &[u8]) -> io::Result<()> {
-        let draft = format!("{DRAFT}{}", uuid::Uuid::now_v7());
-        let written = self.write_draft(&draft, content).and_then(|()| {
-            renameat(&self.handle, &draft, &self.handle, name)?;
-            Ok(fsync(&self.handle)?)
-        });
-        if written.is_err() {
-            // Best effort: a leftover is never read.
-            let _ = self.remove(&draft);
-        }
-        written
+        self.replace(name, |mut file| file.write_all(content).and_then(|()| file.sync_all()))?;
+        Ok(fsync(&self.handle)?)
+    }
+
+    /// Writes a whole file from these parts in one step, without waiting for the disk. A crash of the machine may damage it.
+    pub fn write_unflushed(&self, name: &str, parts: &[&[u8]]) -> io::Result<()> {
+        self.replace(name, |mut file| parts.iter().try_for_each(|part| file.write_all(part)))
+    }
+
+    /// Notes that a file is used now.
+    pub fn touch(&self, name: &str) -> io::Result<()> {
+        self.open_file(name)?.set_modified(SystemTime::now())
     }
 
     /// Removes a file. Succeeds if it does not exist.
@@ -118,16 +139,71 @@ impl Folder {
         Ok(names)
     }
 
-    fn write_draft(&self, draft: &str, content: &[u8]) -> io::Result<()> {
+    /// Lists the regular files.
+    pub fn list_files(&self) -> io::Result<Vec<ListedFile>> {
+        let mut files = Vec::new();
+        for name in self.names()? {
+            let metadata = match self.path.join(&name).symlink_metadata() {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                found => found?,
+            };
+            if metadata.is_file() {
+                files.push(ListedFile { name, bytes: metadata.len(), used_at: metadata.modified()? });
+            }
+        }
+        Ok(files)
+    }
+
+    /// Removes the oldest of these files until the others have at most this size. Of two with the same age, the later one
+    /// in the list goes first.
+    pub fn keep_newest(&self, mut files: Vec<ListedFile>, max_bytes: u64) -> io::Result<()> {
+        files.sort_by_key(|file| Reverse(file.used_at));
+        let mut bytes = files.iter().map(|file| file.bytes).sum::<u64>();
+        while bytes > max_bytes
+            && let Some(oldest) = files.pop()
+        {
+            self.remove(&oldest.name)?;
+            bytes -= oldest.bytes;
+        }
+        Ok(())
+    }
+
+    fn open_file(&self, name: &str) -> io::Result<File> {
+        // Not blocking: if another process had put a pipe there, opening it would wait for its writer.
+        let flags = OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::RDONLY | OFlags::NONBLOCK;
+        let file = openat(&self.handle, name, flags, Mode::empty()).map_err(|e| match e {
+            rustix::io::Errno::LOOP => refused("it is a link"),
+            other => other.into(),
+        })?;
+        Ok(File::from(file))
+    }
+
+    /// Lets `fill` write a draft, which then takes the name.
+    fn replace(&self, name: &str, fill: impl FnOnce(File) -> io::Result<()>) -> io::Result<()> {
+        let _writing = self.begin_writing()?;
+        let draft = format!("{DRAFT}{}", uuid::Uuid::now_v7());
         let flags = OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL;
-        let mut file = File::from(openat(&self.handle, draft, flags, Mode::RUSR | Mode::WUSR)?);
-        file.write_all(content)?;
-        file.sync_all()
+        let file = File::from(openat(&self.handle, &draft, flags, Mode::RUSR | Mode::WUSR)?);
+        let written = fill(file).and_then(|()| Ok(renameat(&self.handle, &draft, &self.handle, name)?));
+        if written.is_err() {
+            // Best effort: a leftover is never read.
+            let _ = self.remove(&draft);
+        }
+        written
+    }
+}
+
+/// Locks a file for this caller alone. Returns `None` if somebody else has a lock.
+fn try_lock(file: File) -> io::Result<Option<Held>> {
+    match flock(&file, FlockOperation::NonBlockingLockExclusive) {
+        Ok(()) => Ok(Some(Held(file.into()))),
+        Err(rustix::io::Errno::WOULDBLOCK) => Ok(None),
+        Err(e) => Err(e.into()),
     }
 }
 
 /// Whether a name in the folder is that of a half-written file.
-pub fn is_draft(name: &str) -> bool {
+fn is_draft(name: &str) -> bool {
     name.starts_with(DRAFT)
 }
 
@@ -187,6 +263,19 @@ mod tests {
         let _inherited = held.0.try_clone().unwrap();
         drop(held);
         assert!(folder.hold().unwrap().is_some());
+    }
+
+    #[test]
+    fn a_draft_is_removed_only_while_nobody_writes() {
+        let scratch = tempfile::tempdir().unwrap();
+        let folder = Folder::create(&scratch.path().join("s")).unwrap();
+        let draft = folder.path().join(".draft-x");
+        fs::write(&draft, "half").unwrap();
+        let writing = folder.begin_writing().unwrap();
+        folder.write("x", b"whole").unwrap();
+        assert!(folder.begin_tidying().unwrap().is_none() && draft.exists());
+        drop(writing);
+        assert!(folder.begin_tidying().unwrap().is_some() && !draft.exists());
     }
 
     #[test]

@@ -2,12 +2,12 @@
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
+use std::time::{Duration, UNIX_EPOCH};
 
 use super::*;
-use crate::cache::{Cache, file_name};
+use crate::cache::{Cache, MAX_BYTES, file_name};
 use crate::engine::Engine;
 use runner_config::capabilities::NoCapabilities;
-use runner_core::event::EventKind;
 
 const DIGEST: [u8; 32] = [7; 32];
 
@@ -31,7 +31,7 @@ fn filled(engine: &Engine, folder: &Path) -> (Cache, PathBuf) {
 
 #[test]
 fn what_was_kept_is_found_again_in_private_files() {
-    let (files, engine) = (Files::new(), Engine::new(1).unwrap());
+    let (files, engine) = (Files::new(), Engine::get().unwrap());
     let folder = files.path().join("a/b");
     let (cache, file) = filled(&engine, &folder);
     assert!(cache.get(&engine, &DIGEST).unwrap().is_some());
@@ -45,7 +45,7 @@ fn what_was_kept_is_found_again_in_private_files() {
 
 #[test]
 fn damaged_and_foreign_files_are_not_used() {
-    let (files, engine) = (Files::new(), Engine::new(1).unwrap());
+    let (files, engine) = (Files::new(), Engine::get().unwrap());
     let folder = files.path().join("cache");
     let (cache, file) = filled(&engine, &folder);
     let whole = fs::read(&file).unwrap();
@@ -99,14 +99,14 @@ async fn plugins_work_with_and_without_a_usable_folder() {
     let (cache, open) = (folder.path().join("cache"), folder.path().join("open"));
     fs::create_dir(&open).unwrap();
     set_mode(&open, 0o777);
-    for (dir, kept) in [(&cache, true), (&cache, true), (&open, false)] {
+    for dir in [&cache, &cache, &open] {
         let seen = Arc::new(Seen::default());
         let plugins = Plugins::load(
             vec![files.component("p", &plain("(call $ok)"))],
             Loading::new(Some(dir.clone()), Arc::new(NoCapabilities), seen.clone()),
         );
         notify(&plugins).await.remove(0).0.unwrap();
-        assert_eq!(seen.notes().is_empty(), kept, "{:?}", seen.notes());
+        assert_eq!(seen.notes(), [""; 0]);
     }
     assert_eq!(fs::read_dir(&cache).unwrap().count(), 1);
     assert_eq!(fs::read_dir(&open).unwrap().count(), 0);
@@ -133,24 +133,29 @@ async fn compiled_code_that_was_tampered_with_is_refused_aloud_and_made_anew() {
     assert_eq!((load().await, fs::read(&file).unwrap()), (String::new(), whole));
 }
 
-#[tokio::test]
-async fn compiling_something_large_is_said_and_done_once() {
-    let (files, folder) = (Files::new(), Files::new());
-    let mut config = files.component("p", &plain("(call $ok)"));
-    let mut large = fs::read(&config.path).unwrap();
-    // A custom section of a MiB, which no code needs: id 0, its length in LEB128, an empty name.
-    large.extend([0, 0x81, 0x80, 0x40, 0]);
-    large.resize(large.len() + (1 << 20), 0);
-    config.path = files.write("large.wasm", &large);
-    for expected in [Some(large.len() as u64), None] {
-        let seen = Arc::new(Seen::default());
-        let cache = Some(folder.path().join("cache"));
-        let plugins = Plugins::load(vec![config.clone()], Loading::new(cache, Arc::new(NoCapabilities), seen.clone()));
-        plugins.ready().await.unwrap();
-        let said = |event: &EventKind| match event {
-            EventKind::PluginCompiling { bytes, .. } => Some(*bytes),
-            _ => None,
-        };
-        assert_eq!(seen.0.lock().unwrap().iter().find_map(said), expected);
+#[test]
+fn a_thousand_versions_leave_the_cache_within_its_size_and_what_is_used_stays() {
+    let (files, engine) = (Files::new(), Engine::get().unwrap());
+    let folder = files.path().join("cache");
+    let (cache, used) = filled(&engine, &folder);
+    let code = engine.compile(&wat::parse_str("(component)").unwrap()).unwrap();
+    let make_digest = |version: u16| <[u8; 32]>::try_from(version.to_be_bytes().repeat(16)).unwrap();
+    let locate = |version| folder.join(file_name(engine.compatibility(), &make_digest(version)));
+    let open = |path: &Path| fs::File::options().write(true).open(path).unwrap();
+    open(&used).set_modified(UNIX_EPOCH).unwrap();
+    fs::write(folder.join(".draft-of-a-killed-process"), "half").unwrap();
+
+    for version in 0..1000 {
+        assert!(cache.get(&engine, &DIGEST).unwrap().is_some());
+        cache.put(&engine, &make_digest(version), &code).unwrap();
+        let sizes = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().metadata().unwrap().len());
+        assert!(sizes.sum::<u64>() <= MAX_BYTES, "{version}");
+        // A hole makes the file as large as a Python guest's.
+        let file = open(&locate(version));
+        file.set_len(50 << 20).unwrap();
+        file.set_modified(UNIX_EPOCH + Duration::from_secs(u64::from(version) + 1)).unwrap();
     }
+
+    assert_eq!([988, 989, 999].map(|version| locate(version).exists()), [false, true, true]);
+    assert_eq!(fs::read_dir(&folder).unwrap().count(), 12);
 }

@@ -18,6 +18,7 @@ use text::{notifier, plain};
 
 mod again;
 mod calls;
+mod compiling;
 mod keeping;
 mod loading;
 mod pooling;
@@ -48,6 +49,15 @@ impl Seen {
         self.0.lock().unwrap().iter().filter_map(line).collect()
     }
 
+    /// Returns the size of each large component that was compiled.
+    fn list_compiled(&self) -> Vec<u64> {
+        let get_size = |event: &EventKind| match event {
+            EventKind::PluginCompiling { bytes, .. } => Some(*bytes),
+            _ => None,
+        };
+        self.0.lock().unwrap().iter().filter_map(get_size).collect()
+    }
+
     /// Returns the notes of the plugin that was loaded.
     fn notes(&self) -> Vec<String> {
         let notes = |e: &EventKind| match e {
@@ -76,6 +86,17 @@ impl Files {
     fn component(&self, name: &str, text: &str) -> PluginConfig {
         let path = self.write(&format!("{name}.wasm"), &wat::parse_str(text).unwrap_or_else(|e| panic!("{e}\n{text}")));
         PluginConfig::new(PluginSource { path, name: None })
+    }
+
+    /// Writes the same component with a MiB that no code needs.
+    fn large_component(&self, name: &str, text: &str) -> PluginConfig {
+        let config = self.component(name, text);
+        let mut large = std::fs::read(&config.path).unwrap();
+        // A custom section: id 0, its length in LEB128, an empty name.
+        large.extend([0, 0x81, 0x80, 0x40, 0]);
+        large.resize(large.len() + (1 << 20), 0);
+        std::fs::write(&config.path, large).unwrap();
+        config
     }
 }
 

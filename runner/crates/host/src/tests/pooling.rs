@@ -12,7 +12,7 @@ fn with(items: &str) -> String {
 
 #[tokio::test]
 async fn components_that_do_not_fit_run_without_the_pool() {
-    let (files, engine) = (Files::new(), Engine::new(1).unwrap());
+    let (files, engine) = (Files::new(), Engine::get().unwrap());
     let memories = "(memory 1) ".repeat(10);
     let tables = "(table 1 funcref) ".repeat(15);
     for (name, items, pooled) in [("small", "(memory 1)", true), ("memories", &memories, false), ("tables", &tables, false)]

@@ -32,7 +32,7 @@ pub(crate) async fn execute_join(
 ) -> Result<Outcome, Failure> {
     let order = RunOrder::of_member(plan, setup, state);
     let report = order.open_report(journal.state().begun.as_ref().map(|begun| &begun.setup), host);
-    let recorder = Some(order.start_recording(&*report));
+    let recorder = Some(order.start_recording(&*report, host));
     let session = order.open_session(operation != Operation::Join, &*report);
     let sink = match &session {
         Some(session) => report.add_outside_reader(session.reporter()),
@@ -54,7 +54,7 @@ pub(crate) async fn execute_join(
         // A journal that cannot be read counts as unfinished, as the operator has to look at it.
         session.close(state.may_have_unfinished_run()).await;
     }
-    close(report).await;
+    order.close(report, host).await;
     Ok(conclusion.outcome)
 }
 
@@ -95,7 +95,7 @@ impl RunOrder<'_> {
         let pipeline =
             Pipeline { plan: self.plan.clone(), services, interrupt: listen(), started: report.take_start_time() };
         let conclusion = pipeline.promote(promotion).await;
-        close(report).await;
+        self.close(report, host).await;
         Ok(conclusion.outcome)
     }
 
@@ -110,13 +110,13 @@ impl RunOrder<'_> {
         let pipeline =
             Pipeline { plan: self.plan.clone(), services, interrupt: listen(), started: report.take_start_time() };
         let conclusion = pipeline.remove(removal).await;
-        close(report).await;
+        self.close(report, host).await;
         Ok(conclusion.outcome)
     }
 
     fn open_without_journal(self, workflow: &Workflow, host: &dyn Host) -> Result<(Arc<dyn RunReport>, Services), Failure> {
         let report = self.open_report(None, host);
-        let recorder = Some(self.start_recording(&*report));
+        let recorder = Some(self.start_recording(&*report, host));
         let observers = Observers { report: &report, sink: report.get_sink(), recorder };
         let services = self.create_services(workflow, None, observers, host)?;
         Ok((report, services))
@@ -128,10 +128,18 @@ impl RunOrder<'_> {
     }
 
     /// Keeps copies of the built-in plugins, which an upgrade of runner would replace, and starts to record the plugins' calls.
-    fn start_recording(self, report: &dyn RunReport) -> Arc<dyn Recorder> {
+    fn start_recording(self, report: &dyn RunReport, host: &dyn Host) -> Arc<dyn Recorder> {
         let plugins = &self.settings.policy.plugins;
         builtins::keep_copies(plugins.iter().map(|plugin| &plugin.path), self.state.folder(), |text| report.warn(text));
+        self.state.keep_components(&self.settings.policy, host.defaults());
         report.start_recording(!plugins.is_empty())
+    }
+
+    async fn close(self, report: Arc<dyn RunReport>, host: &dyn Host) {
+        // The run may have fetched the store's first policy.
+        self.state.keep_components(&self.settings.policy, host.defaults());
+        // A slow disk must not hold up the runs of other clusters.
+        blocking(move || report.close()).await;
     }
 
     /// Returns `None` if the Kubernetes API is not used. Sends no request yet.
@@ -144,9 +152,4 @@ impl RunOrder<'_> {
 fn build_launcher(setup: &MemberSetup, host: &dyn Host) -> Arc<dyn Launcher> {
     let version_file = setup.run.plugin_cache.as_deref().and_then(locate_version_file);
     host.get_backend().create_launcher(&setup.launcher, version_file, host.announcer())
-}
-
-async fn close(report: Arc<dyn RunReport>) {
-    // A slow disk must not hold up the runs of other clusters.
-    blocking(move || report.close()).await;
 }

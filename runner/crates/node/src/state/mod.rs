@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use runner_core::pipeline::{Beginning, Journal, JournalError, Peeked, journal_failure};
 use runner_core::{Failure, message, runner};
+use runner_policy::choice::NodePolicy;
 use runner_policy::defaults::Defaults;
 use runner_policy::paths::absolute;
 use runner_recovery::Recovery;
@@ -137,6 +138,13 @@ impl MemberState {
         let Some(path) = self.folder.parent().map(Path::to_owned) else { return Vec::new() };
         let all = StateDir { path };
         all.members().iter().map(|name| all.member(name)).filter(|other| other.folder != self.folder).collect()
+    }
+
+    /// Keeps this policy's plugin store from dropping what the journals and recordings in this state folder name.
+    pub(crate) fn keep_components(&self, policy: &NodePolicy, defaults: &Defaults) {
+        if let Some(state_dir) = self.folder.parent() {
+            policy.source.store.keep_for_runs(state_dir, defaults);
+        }
     }
 
     pub(crate) fn journal_path(&self) -> PathBuf {

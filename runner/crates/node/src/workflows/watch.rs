@@ -91,6 +91,7 @@ impl WatchedCluster {
         let Some(connection) = stop.undo.run_until_cancelled(Box::pin(watcher.find(&mut policy.rules))).await else {
             return Ok(());
         };
+        policy.rules.state.keep_components(&policy.rules.policies.sources.own, host.defaults());
         watch(&watcher, connection?, policy.rules.endpoints.clone(), policy, stop).await
     }
 }

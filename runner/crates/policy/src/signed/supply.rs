@@ -14,13 +14,15 @@ use super::node_trust::{NodeTrust, describe_access, read_key};
 use super::obstacle::{Obstacle, describe_missing_secrets};
 use crate::cluster_policies::{Carrier, ClusterPolicy, parse_stored};
 use crate::defaults::Defaults;
-use crate::store::StoreFolder;
+use crate::store::{StoreFolder, list_usual_state_dirs, prune};
 use crate::stored_set::Unusable;
 
 /// A node's trust and its store.
 pub struct PolicySupply {
     pub(crate) trust: NodeTrust,
     store: Result<PathBuf, Problem>,
+    /// Where runs may need old components.
+    state_dirs: Vec<PathBuf>,
 }
 
 /// A signed policy that this node may obey, and whose components are in its store.
@@ -42,7 +44,8 @@ struct Claim<'a> {
 impl PolicySupply {
     /// Reads the node's trust entries.
     pub fn new(store: &StoreFolder, defaults: &Defaults) -> Self {
-        Self { trust: NodeTrust::read(defaults), store: store.locate(defaults).map_err(|failure| failure.problem) }
+        let store = store.locate(defaults).map_err(|failure| failure.problem);
+        Self { trust: NodeTrust::read(defaults), store, state_dirs: list_usual_state_dirs(defaults) }
     }
 
     /// Reads a policy that the cluster stores. Sends no request, and writes nothing.
@@ -68,7 +71,7 @@ impl PolicySupply {
 
     /// Does the same for a policy that an operator has named, and says what to do if that fails.
     pub async fn obtain_named(&self, reference: &Reference, progress: ProgressFn<'_>) -> Result<Obtained, Failure> {
-        self.obtain(reference, progress).await.map_err(|obstacle| {
+        let obtained = self.obtain(reference, progress).await.map_err(|obstacle| {
             let mut failure = obstacle.explain(reference);
             if failure.outcome == Outcome::Unreachable && reference.digest.is_none() {
                 let offer =
@@ -76,7 +79,21 @@ impl PolicySupply {
                 failure.hints.splice(0..0, self.list_kept_with_tag(reference).into_iter().map(offer));
             }
             failure
-        })
+        })?;
+        obtained.signed.renew(&obtained.store);
+        prune(&obtained.store, &self.state_dirs);
+        Ok(obtained)
+    }
+
+    /// Lets the store keep the policies with these references, and drop what the cluster had before. `cluster` is its name
+    /// in a watcher's list.
+    pub(crate) fn keep_only(&self, cluster: Option<&str>, artifacts: &[String]) {
+        let Ok(Ok(Some(store))) = self.locate_store().map(|path| Store::open(&path)) else { return };
+        let manifests = artifacts.iter().filter_map(|artifact| artifact.parse::<Reference>().ok()?.digest);
+        // A store that cannot be written to drops no file either.
+        if store.keep_policies(cluster, manifests.collect()).unwrap_or(false) {
+            prune(&store, &self.state_dirs);
+        }
     }
 
     /// Lists the versions that the store has under this reference's tag. Only the registry knows which one has the tag today.
@@ -94,6 +111,7 @@ impl PolicySupply {
             let (signed, entry) = self.verify(&bundle.policy, &reference)?;
             let obtained = self.admit(signed, entry, self.create_store()?)?;
             bundle.install(&obtained.signed, &obtained.store).map_err(|error| Obstacle::OfNode(error.into()))?;
+            prune(&obtained.store, &self.state_dirs);
             Ok(obtained)
         };
         install().map_err(|obstacle: Obstacle| obstacle.explain(&reference))

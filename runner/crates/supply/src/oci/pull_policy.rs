@@ -33,6 +33,7 @@ impl SignedPolicy {
         let document = String::from_utf8(document).map_err(|_| refuse("its document is not text".to_owned()))?;
         let policy = UnverifiedPolicy::new(&pinned, signature, document).verify(&pinned, key)?;
 
+        let _writing = store.begin_writing()?;
         for digest in policy.list_missing(store)? {
             let layer = manifest.layers.iter().find(|layer| layer.digest == digest);
             let layer = layer.ok_or_else(|| refuse(format!("it lacks the component {digest}")))?;

@@ -14,6 +14,7 @@ use runner_host::{ComponentNames, ComponentReport};
 mod archives;
 mod cosign;
 mod locks;
+mod pruning;
 
 /// A component with the imports and exports of a notifier, which does nothing. Another `note` gives another component.
 fn component(note: &str) -> Vec<u8> {

@@ -1,6 +1,7 @@
 //! `runner plugin remove`
 
 use runner_core::human::count_noun;
+use runner_policy::store::{list_usual_state_dirs, prune};
 
 use crate::cli::args::store::{StoreArgs, show};
 use crate::cli::invocation::context::{CommandResult, Context};
@@ -22,9 +23,10 @@ pub(super) fn run(args: Args, context: &Context) -> CommandResult {
     if args.other_versions {
         let removed = store.change()?.remove_other_versions(&args.name)?;
         show(context, &format!("removed {} of {}", count_noun(removed.len(), "other version"), args.name), &removed);
-        return Ok(ExitStatus::Success);
+    } else {
+        let entry = store.change()?.remove(&args.name)?;
+        show(context, &format!("{} is no longer accepted", entry.name), &entry);
     }
-    let entry = store.change()?.remove(&args.name)?;
-    show(context, &format!("{} is no longer accepted", entry.name), &entry);
+    prune(&store, &list_usual_state_dirs(&context.defaults));
     Ok(ExitStatus::Success)
 }

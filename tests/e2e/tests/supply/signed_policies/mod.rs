@@ -5,10 +5,13 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use runner_harness::{Finished, MockServer, Node, Registry, Reply, SOON, Spawned, Stage, Tls, eventually, guest, newest};
+use runner_harness::{
+    Finished, MockServer, Node, Registry, Reply, SOON, Spawned, Stage, Tls, eventually, guest, newest, read_own_build,
+};
 use serde_json::Value;
 
 mod outage;
+mod pruning;
 mod rollout;
 mod untrusted;
 
@@ -72,9 +75,13 @@ spec:
 
     /// Pushes a policy from a directory that is then deleted. Returns the command's JSON.
     async fn push(&self, text: &str, gate: &str, target: &str, sign_key: Option<&str>) -> Value {
+        self.push_component(text, read_own_build(gate), target, sign_key).await
+    }
+
+    async fn push_component(&self, text: &str, gate: Vec<u8>, target: &str, sign_key: Option<&str>) -> Value {
         let scratch = &self.stage.cluster.scratch;
         let policy = scratch.write("author/policy.yaml", text);
-        scratch.write("author/build/gate.wasm", fs::read(guest(gate)).unwrap());
+        scratch.write("author/build/gate.wasm", gate);
         scratch.write("author/build/pager.wasm", fs::read(guest("webhook")).unwrap());
         let mut command = self.stage.node.stateless("policy");
         command.arg("push").arg(policy).args([&self.name_reference(target), "--plain-http", "--output=json"]);
