@@ -128,7 +128,7 @@ impl WatchMetrics {
                 let duration = state.run_began.take().map(|began| began.elapsed()).unwrap_or_default();
                 state.last_run = Some(LastRun { operation, outcome, ended_at: SystemTime::now(), duration });
             }
-            WatchEvent::Message(_) | WatchEvent::Error(_) | WatchEvent::Ready(_) => {}
+            WatchEvent::Message(_) | WatchEvent::Error(_) | WatchEvent::Ready(_) | WatchEvent::CanNotify(_) => {}
         }
     }
 

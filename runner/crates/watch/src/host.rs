@@ -146,6 +146,8 @@ pub enum WatchEvent {
     Error(Problem),
     /// The watcher has looked at the cluster, and could act on it or not.
     Ready(bool),
+    /// The notifiers were tried, and could all be loaded or not.
+    CanNotify(bool),
     /// The cluster is to have this many voters.
     WantedVoters(usize),
     /// The members were probed, which happens every few seconds, also during a run.

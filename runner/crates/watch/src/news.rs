@@ -12,12 +12,18 @@ use runner_core::policy::change::{Change, Notice};
 use runner_core::ports::PolicyEngine;
 use runner_core::{Problem, human, message};
 use tokio::sync::mpsc::UnboundedReceiver;
-use tokio::time::timeout;
+use tokio::sync::watch::Receiver;
+use tokio::time::{sleep, timeout};
 
+use crate::WatchEvent;
 use crate::observers::Observer;
+use crate::policy::Current;
 
 /// The pause before news is sent again: to a notifier that has failed, or whose receiver forgets an alert when it restarts.
 pub(super) const RETRY_DELAY: Duration = Duration::from_secs(30);
+
+/// How often notifiers are tried that have worked. Their secrets or files may have gone.
+const RELOAD_INTERVAL: Duration = Duration::from_secs(5 * 60);
 
 /// Loads the notifiers. They are dropped after each delivery, as a watcher may have many clusters.
 pub(crate) type LoadNotifiers<'a> = &'a (dyn Fn() -> Result<Arc<dyn PolicyEngine>, Problem> + Sync);
@@ -28,11 +34,6 @@ pub(super) async fn deliver_all(
     load: LoadNotifiers<'_>,
     observer: &Observer<'_>,
 ) -> Infallible {
-    // A notifier that cannot be used must not first show when a voter is lost.
-    if let Err(problem) = Box::pin(try_notifiers(load)).await {
-        observer.say(message!("cannot tell anybody of a lost voter: {}", problem.message));
-    }
-
     let mut untold: BTreeMap<MemberId, Notice> = BTreeMap::new();
     loop {
         let first = timeout(RETRY_DELAY, news.recv()).await.unwrap_or_default();
@@ -42,6 +43,32 @@ pub(super) async fn deliver_all(
             && let Err(problem) = Box::pin(deliver(&mut untold, load, observer)).await
         {
             observer.say(message!("{}; trying again in {}", problem.message, human::duration(RETRY_DELAY)));
+        }
+    }
+}
+
+/// Loads the notifiers at the start, under each new policy, and from time to time. One that must be compiled, or cannot be
+/// used, must not first show when a voter is lost.
+pub(super) async fn follow_readiness<R>(
+    mut policy: Receiver<Current<R>>,
+    load: LoadNotifiers<'_>,
+    observer: &Observer<'_>,
+) -> Infallible {
+    let mut trouble = None;
+    loop {
+        // A stored policy that cannot be used may have notifiers. It has a message of its own.
+        let knows_notifiers = policy.borrow_and_update().policy.unusable.is_empty();
+        let before = std::mem::replace(&mut trouble, Box::pin(try_notifiers(load)).await.err());
+        match (&before, &trouble) {
+            (_, Some(problem)) if trouble != before => observer.say(message!("cannot notify: {}", problem.message)),
+            (Some(_), None) => observer.say("the notifiers can be used again"),
+            _ => {}
+        }
+        observer.report(WatchEvent::CanNotify(knows_notifiers && trouble.is_none()));
+        tokio::select! {
+            biased;
+            Ok(()) = policy.changed() => {}
+            () = sleep(if trouble.is_some() { RETRY_DELAY } else { RELOAD_INTERVAL }) => {}
         }
     }
 }

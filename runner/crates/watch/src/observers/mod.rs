@@ -90,6 +90,7 @@ pub(crate) async fn observe<H: WatchHost>(host: &H, observer: &Observer<'_>, pol
         biased;
         never = voters::follow(observer, voter_news, host.get_overload()) => never,
         never = news::deliver_all(untold, &for_voters, observer) => never,
+        never = news::follow_readiness(policy.current.clone(), &for_alerts, observer) => never,
         never = same_data::follow(observer) => never,
         never = old_members::follow(observer) => never,
         never = unrecorded::follow(observer, &get_keys, &unrecorded) => never,

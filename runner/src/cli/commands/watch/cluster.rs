@@ -63,6 +63,7 @@ impl WatchReport for WatchOutput {
             WatchEvent::Error(problem) => renderer.print_error(&problem, *printer),
             WatchEvent::Ready(true) => self.health.set(State::Watching),
             WatchEvent::Ready(false) => self.health.set(State::Unreachable),
+            WatchEvent::CanNotify(can_notify) => self.health.set_can_notify(can_notify),
             event => self.metrics.record(self.health.cluster, event),
         }
     }

@@ -29,6 +29,8 @@ const CONNECTIONS: usize = 64;
 pub(super) struct Health {
     pub(super) cluster: &'static str,
     last: Mutex<(State, Instant)>,
+    /// `None` while the notifiers are being loaded for the first time.
+    can_notify: Mutex<Option<bool>>,
 }
 
 /// What the watcher of one cluster does.
@@ -44,11 +46,20 @@ pub(super) enum State {
 
 impl Health {
     pub(super) fn new(cluster: Option<&'static str>) -> Self {
-        Self { cluster: cluster.unwrap_or("etcd"), last: Mutex::new((State::Starting, Instant::now())) }
+        let last = Mutex::new((State::Starting, Instant::now()));
+        Self { cluster: cluster.unwrap_or("etcd"), last, can_notify: Mutex::default() }
     }
 
     pub(super) fn set(&self, state: State) {
         *self.last.lock() = (state, Instant::now());
+    }
+
+    pub(super) fn set_can_notify(&self, can_notify: bool) {
+        *self.can_notify.lock() = Some(can_notify);
+    }
+
+    fn is_ready(&self) -> bool {
+        self.state() == State::Watching && *self.can_notify.lock() == Some(true)
     }
 
     fn state(&self) -> State {
@@ -59,7 +70,11 @@ impl Health {
     fn line(&self) -> String {
         let state = match self.state() {
             State::Starting => "starting",
-            State::Watching => "ok",
+            State::Watching => match *self.can_notify.lock() {
+                Some(true) => "ok",
+                Some(false) => "cannot notify",
+                None => "loading its notifiers",
+            },
             State::Unreachable => "unreachable",
             State::Ended => "no longer watched",
             State::Hangs => "its watcher hangs",
@@ -120,8 +135,8 @@ fn answer(path: &str, clusters: &[Arc<Health>]) -> Response<String> {
     let one = clusters.iter().find(|health| path.strip_prefix("/readyz/") == Some(health.cluster));
     let (status, text) = match (path, one) {
         ("/livez", _) => (status(!any(State::Hangs)), all()),
-        ("/readyz", _) => (status(any(State::Watching)), all()),
-        (_, Some(one)) => (status(one.state() == State::Watching), one.line()),
+        ("/readyz", _) => (status(clusters.iter().any(|cluster| cluster.is_ready())), all()),
+        (_, Some(one)) => (status(one.is_ready()), one.line()),
         _ => (StatusCode::NOT_FOUND, "ask for /livez, /readyz, /readyz/CLUSTER or /metrics\n".to_owned()),
     };
     let mut response = Response::new(text);
@@ -140,6 +155,8 @@ mod tests {
         assert_eq!(probes(), [200, 503, 503]);
         clusters[0].set(State::Watching);
         clusters[1].set(State::Ended);
+        assert_eq!(probes(), [200, 503, 503]);
+        clusters[0].set_can_notify(true);
         assert_eq!(probes(), [200, 200, 503]);
         sleep(2 * HANGS).await;
         assert_eq!(probes(), [503, 503, 503]);

@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
-use runner_harness::{MockServer, Reply, SOON, Spawned, Stage, Tls, eventually, free_port, metrics, newest, spawn_runner};
+use runner_harness::{
+    MockServer, Reply, SOON, Spawned, Stage, Tls, eventually, free_port, http_get, metrics, newest, read_own_build,
+    spawn_runner,
+};
 use serde_json::{Value, json};
 
 use super::{SUMMARY, make_command, run, show, start, write_policy};
@@ -104,16 +107,45 @@ async fn status_and_the_watcher_rehearse_a_repair_without_a_request() {
     assert!(repairs.iter().all(|repair| repair["objection"].is_null() == (repair["initiator"] == "operator")), "{status:#}");
     assert_eq!((repairs.len(), status["rehearsal"]["skipped"].as_array().unwrap().len()), (6, 1), "{status:#}");
 
-    let status = read_status(&stage, &policy, Some(&scratch.join("cache")), 0).await;
+    // On a new node, only a plugin that is not built in waits for its first compilation.
+    let cache = scratch.join("cache");
+    let of_new_node = read_status(&stage, &policy, Some(&cache), 0).await;
+    assert_eq!(of_new_node["rehearsal"]["repairs"], status["rehearsal"]["repairs"], "{of_new_node:#}");
+    assert_eq!(of_new_node["rehearsal"]["skipped"], status["rehearsal"]["skipped"], "{of_new_node:#}");
+    let own = scratch.write("own.wasm", read_own_build("version-window"));
+    let policy = write_policy(scratch, "own", &format!("{TICKET}{asking}\n  - {{source: ./own.wasm}}"));
+    let status = read_status(&stage, &policy, Some(&cache), 0).await;
     assert_eq!(status["rehearsal"]["skipped"].as_array().unwrap().len(), 2, "{status:#}");
-    assert!(!scratch.join("cache").exists() && server.requests(200).is_empty());
+    assert!(!cache.exists() && server.requests(200).is_empty());
 
-    let advice = status["rehearsal"]["skipped"][0].as_str().unwrap().split('`').nth(1).unwrap();
     let mut compile = stage.node.stateless("plugin");
-    compile.args(advice.strip_prefix("runner plugin ").unwrap().split(' ')).env("RUNNER_CACHE_DIR", scratch.join("cache"));
+    compile.arg("inspect").arg(own).env("RUNNER_CACHE_DIR", &cache);
     Spawned::start(compile).finish(SOON).await.expect_code(0);
-    let status = read_status(&stage, &policy, Some(&scratch.join("cache")), 0).await;
+    let status = read_status(&stage, &policy, Some(&cache), 0).await;
     assert_eq!(status["rehearsal"]["skipped"].as_array().unwrap().len(), 1, "{status:#}");
+}
+
+#[tokio::test]
+async fn a_watcher_is_ready_only_while_it_can_notify() {
+    let stage = Stage::set(1, &newest(), Tls::Off).await;
+    let scratch = &stage.cluster.scratch;
+    let write = |plugins: &str| write_policy(scratch, "prod", plugins);
+    let pager = format!("\n  - {{source: 'builtin:webhook', notifyOn: [voters], {WITHOUT_SECRET}}}");
+    let address = format!("127.0.0.1:{}", free_port());
+    let _watcher = start(&stage, Some(&write(&pager)), &["watch", "--all", "--health-address", &address]);
+    let wait_for = async |status: u16, state: &str| {
+        eventually("the probe's answer", SOON, async || match http_get(&address, "/readyz").await {
+            Ok(answer) if answer == (status, format!("etcd: {state}\n")) => Ok(()),
+            other => Err(format!("{other:?}")),
+        })
+        .await;
+    };
+
+    wait_for(503, "cannot notify").await;
+    write(SUMMARY);
+    wait_for(200, "ok").await;
+    write(&pager);
+    wait_for(503, "cannot notify").await;
 }
 
 #[tokio::test]
