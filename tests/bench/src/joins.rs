@@ -10,7 +10,9 @@ const MAX_EXTRA_TIMES: [(u64, f64, f64); 2] = [(20, 1_000.0, 500.0), (100, 1_500
 
 /// From this size in MiB on, the transfer takes most of the time, and means are compared.
 const LARGE_MEBIBYTES: u64 = 700;
-const MAX_TIME_RATIO: f64 = 1.1;
+const MAX_TIME_RATIO: f64 = 1.0;
+const MAX_SMALL_TIME_RATIO: f64 = 0.5;
+const MAX_SLOW_WRITES_RATIO: f64 = 1.5;
 const MAX_P99_RATIO: f64 = 1.5;
 
 impl Turns {
@@ -37,6 +39,8 @@ impl Rounds {
             format!("{:.1}", time.mean),
             format!("{:.1} to {:.1}", time.min, time.max),
             format!("{:.0} ({:.0})", p99.median, p99.max),
+            format!("{:.1}", turns.find_spread(|join| join.writes.slow as f64).mean),
+            format!("{:.0}", turns.find_spread(|join| join.writes.longest).max),
             format!("{:.1}", turns.find_spread(|join| join.transfers).mean),
             turns.count_failed_writes().to_string(),
         ];
@@ -57,12 +61,15 @@ impl Rounds {
         if let Some((_, worst, mean)) = MAX_EXTRA_TIMES.iter().find(|(size, ..)| *size == self.case.mebibytes) {
             goals.push(limit("the worst round, ms beyond kubeadm's fastest", time.max - kubeadm_time.min, *worst));
             goals.push(limit("the mean, ms beyond kubeadm's fastest", time.mean - kubeadm_time.min, *mean));
+            goals.push(limit("the mean by kubeadm's", time.mean / kubeadm_time.mean, MAX_SMALL_TIME_RATIO));
         }
         if self.case.mebibytes >= LARGE_MEBIBYTES {
             goals.push(limit("the mean by kubeadm's", time.mean / kubeadm_time.mean, MAX_TIME_RATIO));
             goals.push(limit("the most transfers", turns.find_spread(|join| join.transfers).max, 1.0));
         }
         goals.push(limit("clients' median p99 by kubeadm's", p99.median / kubeadm_p99.median, MAX_P99_RATIO));
+        let (slow, kubeadm_slow) = compare(|join| join.writes.slow as f64);
+        goals.push(limit("slow writes in a join", slow.mean, MAX_SLOW_WRITES_RATIO * kubeadm_slow.mean));
         goals.push(limit("failed writes", turns.count_failed_writes() as f64, 0.0));
         goals
     }
@@ -70,7 +77,7 @@ impl Rounds {
 
 /// Returns the lines of a Markdown table.
 pub(crate) fn format_table(all: &[Rounds]) -> Vec<String> {
-    let head = "| etcd | database, writes/s | way | mean, s | best to worst, s | clients' p99, ms: median (worst) | transfers | failed writes |";
+    let head = "| etcd | database, writes/s | way | mean, s | best to worst, s | clients' p99, ms: median (worst) | slow writes | longest write, ms | transfers | failed writes |";
     let rule = format!("{}|", "| --- ".repeat(head.matches('|').count() - 1));
     let rows = all.iter().flat_map(|rounds| rounds.ways.iter().map(|turns| rounds.format_row(turns)));
     [head.to_owned(), rule].into_iter().chain(rows).collect()

@@ -19,12 +19,14 @@ use machine::Machine;
 use report::Report;
 
 mod chart;
+mod commands;
 mod goals;
 mod join;
 mod joins;
 mod machine;
 mod many_entries;
 mod plugin;
+mod policies;
 mod report;
 mod rolling;
 mod startup;
@@ -35,7 +37,7 @@ mod watcher;
 /// From each size of a database on, in MiB: the writes a second and the rounds, unless the arguments say otherwise.
 const LOADS: [(u64, u32, usize); 3] = [(512, 300, 5), (64, 100, 10), (0, 30, 10)];
 
-/// The rounds of `--rolling`, `--machine-off` and `--many-entries`, unless `--rounds` is given.
+/// The rounds of a measurement that has a flag of its own, unless `--rounds` is given.
 const DEFAULT_ROUNDS: usize = 5;
 
 /// What is measured.
@@ -92,6 +94,12 @@ struct Arguments {
     /// Measure only `runner status` with a stored policy of 48 CEL entries
     #[arg(long, conflicts_with_all = ["short", "chart", "json", "watcher", "rolling", "launcher", "link", "faults", "machine_off"])]
     many_entries: bool,
+    /// Measure only what each plugin adds to the join of a new node
+    #[arg(long, conflicts_with_all = ["short", "chart", "json", "watcher", "rolling", "launcher", "faults", "machine_off", "many_entries"])]
+    new_node: bool,
+    /// Measure only the other commands that load plugins, with an empty and with a filled cache
+    #[arg(long, conflicts_with_all = ["short", "chart", "json", "watcher", "rolling", "launcher", "link", "faults", "machine_off", "many_entries", "new_node"])]
+    commands: bool,
     /// The size of the database; may be given several times
     #[arg(long, value_name = "N", default_values_t = [20, 100, 700])]
     mebibytes: Vec<u64>,
@@ -170,10 +178,18 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
         println!("{}\n", machine.line(&binaries.iter().map(|binary| binary.version.clone()).collect::<Vec<_>>()));
         return rolling::measure(&arguments.runner, &binaries, arguments.rounds.unwrap_or(DEFAULT_ROUNDS)).await;
     }
-    if arguments.faults || arguments.machine_off {
+    if arguments.faults || arguments.machine_off || arguments.new_node || arguments.commands {
         let binary = chosen(&arguments.etcd)?.pop().context("there is no etcd here: run `cargo xtask setup`")?;
         println!("{}\n", machine.line(std::slice::from_ref(&binary.version)));
         let (case, rounds) = (arguments.describe_case(0), arguments.rounds.unwrap_or(DEFAULT_ROUNDS));
+        let runner = std::path::absolute(&arguments.runner)?;
+        let components = arguments.languages.iter().map(std::path::absolute).collect::<Result<Vec<_>, _>>()?;
+        if arguments.new_node {
+            return join::new_node::measure(&runner, &binary, case, placement, &components, rounds).await;
+        }
+        if arguments.commands {
+            return commands::measure(&runner, &binary, case, placement, &components, rounds).await;
+        }
         if arguments.faults {
             return join::faults::measure(&arguments.runner, &binary, case, placement).await;
         }

@@ -6,10 +6,10 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use runner_harness::{RealCluster, Tls, newest};
-use serde_json::json;
 
 use crate::goals::Goal;
 use crate::join::command::run_to_end;
+use crate::policies::{write_cel_entry, write_policy};
 use crate::stats::Spread;
 
 const ENTRIES: usize = 48;
@@ -20,13 +20,7 @@ const MAX_RESIDENT_MIB: f64 = 120.0;
 pub(crate) async fn measure(runner: &Path, rounds: usize) -> Result<()> {
     let cluster = RealCluster::start(3, &newest(), Tls::On).await;
     let scratch = &cluster.scratch;
-    let write_entry = |number| {
-        let rule = json!({ "expression": format!("cluster.members.all(m, m.name != 'banned-{number}')") });
-        json!({ "name": format!("rule-{number}"), "source": "builtin:cel-rules", "settings": { "checks": [rule] } })
-    };
-    let spec = json!({ "plugins": Vec::from_iter((0..ENTRIES).map(write_entry)) });
-    let policy =
-        json!({ "apiVersion": "runner.dev/v1alpha1", "kind": "JoinPolicy", "metadata": { "name": "many" }, "spec": spec });
+    let policy = write_policy("many", (0..ENTRIES).map(write_cel_entry));
     let make_command = |words: &[&str]| {
         let mut command = Command::new(runner);
         command.args(words).args(["--endpoints", &cluster.endpoints().join(","), "--pki-dir"]).arg(scratch.join("pki"));
@@ -34,9 +28,8 @@ pub(crate) async fn measure(runner: &Path, rounds: usize) -> Result<()> {
         command
     };
 
-    // This also compiles the plugin, which `status` never does.
     let mut apply = make_command(&["policy", "apply", "--yes"]);
-    apply.arg(scratch.write("policy.yaml", policy.to_string()));
+    apply.arg(scratch.write("policy.yaml", policy));
     run_to_end(apply).await?;
 
     let (mut memory, mut times) = (Vec::new(), Vec::new());

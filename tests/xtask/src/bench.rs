@@ -36,6 +36,6 @@ pub(crate) fn run(context: &Context, arguments: &[String]) -> Result<()> {
     if !missing.is_empty() {
         say::line("plugins in other languages are not all built, and only some are measured; hint: cargo xtask guests");
     }
-    bench.args(arguments);
+    bench.args(arguments).env("PATH", guests::examples::path(context)?);
     Err(bench.exec()).context("failed to start runner-bench")
 }

@@ -53,7 +53,7 @@ pub(super) async fn run(runner: &Path, site: &Site<'_>, words: &[&str]) -> Resul
     Ok(Details { steps, peak_resident_mib, sync: sync.map(str::to_owned) })
 }
 
-pub(super) fn build_command(runner: &Path, site: &Site<'_>, words: &[&str]) -> Command {
+pub(crate) fn build_command(runner: &Path, site: &Site<'_>, words: &[&str]) -> Command {
     let newcomer = &site.newcomer;
     let mut command = Command::new(runner);
     command.args(words).args(["--output", "json", "--name", &newcomer.name]);
@@ -62,6 +62,8 @@ pub(super) fn build_command(runner: &Path, site: &Site<'_>, words: &[&str]) -> C
     command.arg("--pki-dir").arg(site.cluster.scratch.join("pki"));
     command.arg("--data-dir").arg(&newcomer.data_dir);
     command.arg("--state-dir").arg(site.cluster.scratch.join("state"));
+    // A node that joins is new, so this is deleted with the state.
+    command.env("RUNNER_CACHE_DIR", site.cluster.scratch.join("state/.cache"));
     command.arg("--etcd").arg(&newcomer.binary.path);
     command.args(site.flags.iter().map(|flag| format!("--etcd-arg={flag}")));
     if let Some(supervisor) = &site.supervisor {

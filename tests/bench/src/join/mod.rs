@@ -19,12 +19,17 @@ mod kubeadm;
 pub(crate) mod launcher;
 pub(crate) mod link;
 pub(crate) mod machine_off;
+pub(crate) mod new_node;
 mod resident;
 pub(crate) mod site;
 mod writer;
 
 /// How long the cluster has its writes before each measurement.
 const WARM_UP_TIME: Duration = Duration::from_secs(1);
+
+/// How long the writes are counted from the start of a join with data. Every way gets the same span, or one that stalls would
+/// dilute its slow writes.
+const WRITE_SPAN: Duration = Duration::from_secs(10);
 
 /// A cluster to join.
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -130,6 +135,9 @@ async fn time_under_load<T>(
     let began = Instant::now();
     let result = work(site).await?;
     let time = to_millis(began.elapsed());
+    if site.case.mebibytes > 0 {
+        sleep(WRITE_SPAN.saturating_sub(began.elapsed())).await;
+    }
     Ok((result, time, writer.stop(began).await?))
 }
 

@@ -15,11 +15,16 @@ use runner_harness::Load;
 const VALUE_BYTES: usize = 256;
 const KEY_COUNT: u64 = 1_000;
 
+/// A write is slow if it takes longer than this. Most take a few milliseconds.
+const SLOW_WRITE: Duration = Duration::from_millis(20);
+
 /// What clients have seen.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(crate) struct Writes {
     /// The time in milliseconds that 99 of 100 writes did not exceed.
     pub(crate) p99: f64,
+    pub(crate) longest: f64,
+    pub(crate) slow: usize,
     pub(crate) failed: usize,
 }
 
@@ -47,7 +52,12 @@ impl Writer {
         writes.retain(|write| write.due >= since);
         writes.sort_by_key(|write| write.time);
         let p99 = writes.get((writes.len() * 99).div_ceil(100).saturating_sub(1)).map_or(0.0, |write| to_millis(write.time));
-        Ok(Writes { p99, failed: writes.iter().filter(|write| !write.is_acknowledged).count() })
+        Ok(Writes {
+            p99,
+            longest: writes.last().map_or(0.0, |write| to_millis(write.time)),
+            slow: writes.iter().filter(|write| write.time > SLOW_WRITE).count(),
+            failed: writes.iter().filter(|write| !write.is_acknowledged).count(),
+        })
     }
 }
 

@@ -57,7 +57,7 @@ pub(super) fn build(context: &Context, runner: &Path, parts: &Parts) -> Result<(
 }
 
 /// The `PATH` for the builds: the tools of the set-up come before those of the system.
-fn path(context: &Context) -> Result<OsString> {
+pub(crate) fn path(context: &Context) -> Result<OsString> {
     let ours = [context.tools.join("javascript/node_modules/.bin"), context.tools.join("python/bin")];
     let system = env::var_os("PATH").unwrap_or_default();
     env::join_paths(ours.into_iter().chain(env::split_paths(&system))).context("the target folder's path has a `:` in it")

@@ -2,7 +2,7 @@
 //! what there is to build.
 
 mod compiled;
-mod examples;
+pub(crate) mod examples;
 mod javascript;
 pub(crate) mod patched;
 mod python;
