@@ -8,7 +8,7 @@ use runner_config::policy::PolicyFile;
 use runner_core::private_folder::ListedFile;
 
 use super::signed_policy::{FILE_SUFFIX, MAX_KEPT_BYTES, name_file};
-use super::store::{component_file, signature_file, unusable};
+use super::store::{DIGEST_PREFIX, component_file, signature_file, unusable};
 use super::users::list_files_of_runs;
 use super::{Store, SupplyError, UnverifiedPolicy};
 
@@ -39,7 +39,7 @@ impl Store {
         let explain = |error| unusable(self.path(), &error);
         let Some(_tidying) = self.folder.begin_tidying().map_err(explain)? else { return Ok(()) };
         let files = self.folder.list_files().map_err(explain)?;
-        let mut spare = Vec::from_iter(files.iter().filter(|file| file.name.starts_with("sha256-")).cloned());
+        let mut spare = Vec::from_iter(files.iter().filter(|file| file.name.starts_with(DIGEST_PREFIX)).cloned());
         if spare.iter().map(|file| file.bytes).sum::<u64>() <= MAX_SPARE_BYTES {
             return Ok(());
         }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::oci::{self, Manifest};
 use super::signature::{self, Signature, SignedContent};
-use super::store::component_file;
+use super::store::{DIGEST_PREFIX, component_file};
 use super::{Access, Digest, ProgressFn, PublicKey, Pushed, Reference, SigningKey, Store, SupplyError};
 
 /// The largest document. A cluster stores far less of a policy's text.
@@ -222,7 +222,7 @@ pub(super) fn refuse_artifact(reference: &Reference, why: &str) -> SupplyError {
 }
 
 pub(super) fn name_file(manifest: &Digest) -> String {
-    format!("sha256-{}{FILE_SUFFIX}", manifest.hex())
+    format!("{DIGEST_PREFIX}{}{FILE_SUFFIX}", manifest.hex())
 }
 
 fn encode(content: &impl Serialize) -> Vec<u8> {

@@ -11,6 +11,9 @@ use super::signature::{self, Signature};
 use super::{Digest, SupplyError, check};
 use runner_core::private_folder::{Folder, Held};
 
+/// How the names of components, signatures and signed policies begin.
+pub(super) const DIGEST_PREFIX: &str = "sha256-";
+
 /// A private folder of accepted plugins.
 #[derive(Debug)]
 pub struct Store {
@@ -260,12 +263,12 @@ impl LockedStore<'_> {
 
 /// The name of a component's file in the store.
 pub(super) fn component_file(digest: &Digest) -> String {
-    format!("sha256-{}.wasm", digest.hex())
+    format!("{DIGEST_PREFIX}{}.wasm", digest.hex())
 }
 
 /// The name of a signature's file in the store.
 pub(super) fn signature_file(digest: &Digest) -> String {
-    format!("sha256-{}.signature.json", digest.hex())
+    format!("{DIGEST_PREFIX}{}.signature.json", digest.hex())
 }
 
 pub(super) fn unusable(path: &Path, error: &io::Error) -> SupplyError {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::store::component_file;
+use super::store::{DIGEST_PREFIX, component_file};
 use super::{Digest, Store, SupplyError};
 
 const NOTE_PREFIX: &str = "used-by-";
@@ -64,7 +64,8 @@ impl Store {
         let name = format!("{NOTE_PREFIX}{}.json", Digest::of(user.as_bytes()).hex());
         let bytes = serde_json::to_vec(note).map_err(|error| self.refuse_note(&name, &error.to_string()))?;
         // An empty store has nothing to keep, and a key that anybody may have written must leave no file in it.
-        if self.read(&name, MAX_NOTE_BYTES)?.as_ref() == Some(&bytes) || self.list_files().is_empty() {
+        let is_empty = || !self.list_files().iter().any(|name| name.starts_with(DIGEST_PREFIX));
+        if self.read(&name, MAX_NOTE_BYTES)?.as_ref() == Some(&bytes) || is_empty() {
             return Ok(false);
         }
         self.write(&name, &bytes)?;
