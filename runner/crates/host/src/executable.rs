@@ -19,11 +19,14 @@ const LARGE_COMPONENT: usize = 1 << 20;
 /// How many components stay in memory after their last use, if no cache has them.
 const MAX_UNCACHED: usize = 8;
 
-/// The code that this process uses, by the cache's directory and the component's digest.
-static SLOTS: Mutex<BTreeMap<(Option<PathBuf>, [u8; 32]), Slot>> = Mutex::new(BTreeMap::new());
+/// The code that this process uses.
+static SLOTS: Mutex<BTreeMap<Key, Slot>> = Mutex::new(BTreeMap::new());
 
 /// Keeps code alive that would have to be compiled again, the newest first. A watcher loads its plugins for each use.
 static UNCACHED: Mutex<VecDeque<Arc<Executable>>> = Mutex::new(VecDeque::new());
+
+/// The cache's directory, and the component's digest.
+type Key = (Option<PathBuf>, [u8; 32]);
 
 /// Whoever loads a component holds this lock meanwhile, so that the others wait for that code.
 type Slot = Arc<Mutex<Weak<Executable>>>;
