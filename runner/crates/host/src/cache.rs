@@ -1,4 +1,4 @@
-//! A cache of compiled components: compiling a JavaScript or Python guest takes much longer than reading it back.
+//! A cache of compiled components: compiling a JavaScript or Python guest takes seconds, reading it back milliseconds.
 //!
 //! Compiled code runs with all of runner's rights, so this is strict. The directory and its files must belong to
 //! runner's user and be writable by no other, the digest of each file's content is checked, and on any doubt the

@@ -37,6 +37,8 @@ pub(super) struct Executable {
     pub(super) component: Component,
     /// Why its kept code was not used, if it was not trusted.
     pub(super) mistrusted: Option<String>,
+    /// Why its code was not cached, if that failed.
+    pub(super) not_kept: Option<String>,
 }
 
 /// Where code may come from, besides the program.
@@ -63,10 +65,13 @@ impl CodeSources<'_> {
 
     fn load(self, Bytes { bytes, digest }: &Bytes) -> Result<Option<Arc<Executable>>, LoadError> {
         let engine = Engine::get().map_err(|error| LoadError::Internal(describe_causes(&error)))?;
+        let of_kept_code = |component| {
+            Ok(Some(Arc::new(Executable { engine: Arc::clone(&engine), component, mistrusted: None, not_kept: None })))
+        };
         let mut mistrusted = None;
         if let Some(code) = Builtin::find_code(bytes) {
             match engine.load(&code) {
-                Ok(component) => return Ok(Some(Arc::new(Executable { engine, component, mistrusted }))),
+                Ok(component) => return of_kept_code(component),
                 // A vendor's program may have other features of wasmtime than the build script had.
                 Err(error) => mistrusted = Some(describe_causes(&error)),
             }
@@ -76,7 +81,7 @@ impl CodeSources<'_> {
         let cache = self.cache_dir.map(open);
         if let Some(Ok(cache)) = &cache {
             match cache.get(&engine, digest) {
-                Ok(Some(component)) => return Ok(Some(Arc::new(Executable { engine, component, mistrusted: None }))),
+                Ok(Some(component)) => return of_kept_code(component),
                 Ok(None) => {}
                 Err(why) => mistrusted = Some(why),
             }
@@ -90,13 +95,14 @@ impl CodeSources<'_> {
         }
         let code = engine.compile(bytes).map_err(|error| explain_invalid(&error))?;
         let put = |cache: Cache| cache.put(&engine, digest, &code).map_err(|e| format!("{}: {e}", cache.path().display()));
-        let cached = cache.map(|cache| cache.and_then(put));
-        if let Some(Err(why)) = &cached {
+        let not_kept = cache.and_then(|cache| cache.and_then(put).err());
+        // Only a run shows a plugin's notes.
+        if let Some(why) = &not_kept {
             tracing::warn!("a plugin's compiled code cannot be cached, so each command compiles it again: {why}");
         }
         let component = engine.load(&code).map_err(|error| LoadError::Internal(describe_causes(&error)))?;
-        let executable = Arc::new(Executable { engine, component, mistrusted });
-        if cached != Some(Ok(())) {
+        let executable = Arc::new(Executable { engine, component, mistrusted, not_kept });
+        if self.cache_dir.is_none() || executable.not_kept.is_some() {
             let mut uncached = UNCACHED.lock();
             uncached.push_front(Arc::clone(&executable));
             uncached.truncate(MAX_UNCACHED);

@@ -241,6 +241,9 @@ fn notes(compiled: &Compiled, config: &PluginConfig, missing: &[String]) -> Vec<
     if let Some(why) = &compiled.executable.mistrusted {
         notes.push(format!("its cached compiled code was not used, and it was compiled again: {why}"));
     }
+    if let Some(why) = &compiled.executable.not_kept {
+        notes.push(format!("its compiled code cannot be cached, so it is compiled every time: {why}"));
+    }
     notes
 }
 

@@ -30,7 +30,7 @@ const MAX_CONCURRENT_LOADS: usize = 8;
 #[derive(Clone)]
 pub struct Loading {
     /// Where compiled code is kept. It is created if it does not exist. A directory that other users can write to is not used, and
-    /// a warning says so.
+    /// a warning and the plugins' notes say so.
     pub cache_dir: Option<PathBuf>,
     /// Answers what the plugins ask of the world.
     pub provider: Arc<dyn CapabilityProvider>,

@@ -99,14 +99,14 @@ async fn plugins_work_with_and_without_a_usable_folder() {
     let (cache, open) = (folder.path().join("cache"), folder.path().join("open"));
     fs::create_dir(&open).unwrap();
     set_mode(&open, 0o777);
-    for dir in [&cache, &cache, &open] {
+    for (dir, kept) in [(&cache, true), (&cache, true), (&open, false)] {
         let seen = Arc::new(Seen::default());
         let plugins = Plugins::load(
             vec![files.component("p", &plain("(call $ok)"))],
             Loading::new(Some(dir.clone()), Arc::new(NoCapabilities), seen.clone()),
         );
         notify(&plugins).await.remove(0).0.unwrap();
-        assert_eq!(seen.notes(), [""; 0]);
+        assert_eq!(seen.notes().is_empty(), kept, "{:?}", seen.notes());
     }
     assert_eq!(fs::read_dir(&cache).unwrap().count(), 1);
     assert_eq!(fs::read_dir(&open).unwrap().count(), 0);
