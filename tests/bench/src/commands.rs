@@ -5,12 +5,11 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use runner_harness::{EtcdBinary, SOON, Spawned, free_port, http_get};
+use runner_harness::{SOON, Spawned, free_port, http_get};
 use serde_json::{Value, json};
 
-use crate::join::Case;
 use crate::join::command::{build_command, run_to_end};
-use crate::join::site::{Placement, Site};
+use crate::join::site::Site;
 use crate::policies::{write_cel_entry, write_component_entry, write_policy, write_rego_entry};
 use crate::stats::Spread;
 
@@ -55,15 +54,8 @@ struct Bench<'a> {
 }
 
 /// Prints a table of medians. `components` are the large policy's own plugins.
-pub(crate) async fn measure(
-    runner: &Path,
-    binary: &EtcdBinary,
-    case: Case,
-    placement: &Placement,
-    components: &[PathBuf],
-    rounds: usize,
-) -> Result<()> {
-    let bench = Bench { runner, site: Site::new(binary, case, placement).await? };
+pub(crate) async fn measure(runner: &Path, site: Site<'_>, components: &[PathBuf], rounds: usize) -> Result<()> {
+    let bench = Bench { runner, site };
     let notifier = json!({ "source": "builtin:run-summary", "notifyOn": ["end", "voters"] });
     let many_rules = (0..LARGE_ENTRIES).flat_map(|number| [write_cel_entry(number), write_rego_entry(number)]);
     let small = Input { rules: vec![write_cel_entry(0), notifier.clone()], components: Vec::new(), language: "js" };
@@ -81,6 +73,10 @@ pub(crate) async fn measure(
                 bench.prepare(input).await?;
                 for column in cold_and_warm {
                     column.push(bench.time(task).await.context(name)?.as_secs_f64());
+                    // `status` compiles nothing, so it cannot fill the cache itself.
+                    if matches!(task, Task::Status) {
+                        bench.time(Task::Check).await?;
+                    }
                 }
             }
         }

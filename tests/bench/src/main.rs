@@ -14,7 +14,7 @@ use join::Case;
 use join::launcher::Launcher;
 use join::link::Link;
 use join::machine_off::Switch;
-use join::site::Placement;
+use join::site::{Placement, Site};
 use machine::Machine;
 use report::Report;
 
@@ -185,10 +185,10 @@ async fn measure(mut arguments: Arguments, placement: &Placement) -> Result<()> 
         let runner = std::path::absolute(&arguments.runner)?;
         let components = arguments.languages.iter().map(std::path::absolute).collect::<Result<Vec<_>, _>>()?;
         if arguments.new_node {
-            return join::new_node::measure(&runner, &binary, case, placement, &components, rounds).await;
+            return join::new_node::measure(&runner, Site::new(&binary, case, placement).await?, &components, rounds).await;
         }
         if arguments.commands {
-            return commands::measure(&runner, &binary, case, placement, &components, rounds).await;
+            return commands::measure(&runner, Site::new(&binary, case, placement).await?, &components, rounds).await;
         }
         if arguments.faults {
             return join::faults::measure(&arguments.runner, &binary, case, placement).await;

@@ -3,11 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use runner_harness::EtcdBinary;
 use serde_json::Value;
 
-use super::site::{Placement, Site};
-use super::{Case, command, time_under_load};
+use super::site::Site;
+use super::{command, time_under_load};
 use crate::goals::Goal;
 use crate::policies::{write_cel_entry, write_component_entry, write_policy, write_rego_entry};
 use crate::stats::Spread;
@@ -27,14 +26,7 @@ struct Contender {
 }
 
 /// Lets all contenders take turns, and prints their figures and goals.
-pub(crate) async fn measure(
-    runner: &Path,
-    binary: &EtcdBinary,
-    case: Case,
-    placement: &Placement,
-    components: &[PathBuf],
-    rounds: usize,
-) -> Result<()> {
+pub(crate) async fn measure(runner: &Path, mut site: Site<'_>, components: &[PathBuf], rounds: usize) -> Result<()> {
     let mut contenders = vec![
         Contender::new("none", None),
         Contender::new("CEL", Some(write_cel_entry(0))),
@@ -44,7 +36,6 @@ pub(crate) async fn measure(
         let name = component.file_stem().unwrap_or_default().to_string_lossy();
         contenders.push(Contender::new(&name, Some(write_component_entry(component))));
     }
-    let mut site = Site::new(binary, case, placement).await?;
     for round in 1..=rounds {
         eprintln!("bench: first joins, round {round} of {rounds}");
         for contender in &mut contenders {
