@@ -194,7 +194,7 @@ impl SignedPolicy {
     }
 
     /// Makes this the store's newest version of the policy, as if it had just been fetched.
-    pub fn renew(&self, store: &Store) {
+    pub fn touch(&self, store: &Store) {
         // A store that cannot be written to drops no file either.
         let _ = store.folder.touch(&name_file(&self.manifest));
     }

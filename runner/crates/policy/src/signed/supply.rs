@@ -80,7 +80,7 @@ impl PolicySupply {
             }
             failure
         })?;
-        obtained.signed.renew(&obtained.store);
+        obtained.signed.touch(&obtained.store);
         prune(&obtained.store, &self.state_dirs);
         Ok(obtained)
     }

@@ -32,17 +32,17 @@ impl Node {
         Self { scratch, store }
     }
 
-    /// Writes a policy as a fetch does, at the second `version`. Its component is that of `built_in`.
-    fn fetch(&self, name: &str, version: u32, built_in: u32) {
+    /// Writes a policy as a fetch does, `version` seconds after 1970. It may share an earlier version's component.
+    fn fetch(&self, name: &str, version: u32, component: u32) {
         let text = format!("apiVersion: runner.dev/v1alpha1\nkind: JoinPolicy\nmetadata: {{name: {name}}}\nspec: {{}}\n");
-        let components = [json!({"entry": 0, "name": "gate", "digest": name_component(built_in)})];
+        let components = [json!({"entry": 0, "name": "gate", "digest": name_component(component)})];
         let document = json!({"version": 1, "text": text, "files": {}, "components": components});
         let signature = Signature { key: String::new(), signature: String::new(), over: SignedContent::Component };
         let reference = format!("oci://registry.example/policies:{version}");
         let kept = json!({"version": 1, "reference": reference, "signature": signature, "document": document.to_string()});
         let time = UNIX_EPOCH + Duration::from_secs(version.into());
 
-        if built_in == version {
+        if component == version {
             let file = File::create(self.store.locate_component(&name_component(version))).unwrap();
             file.set_len(COMPONENT_BYTES).unwrap();
             file.set_modified(time).unwrap();

@@ -38,13 +38,14 @@ async fn old_versions_go_and_those_of_the_cluster_and_of_a_recording_stay() {
     pull(&versions[2]).await;
     // A hole takes all the room for what nothing names, so that any older such file must go.
     let filler = node.folder.join(format!("store/sha256-{}.wasm", "0".repeat(64)));
-    File::create(filler).unwrap().set_len(128 << 20).unwrap();
+    File::create(&filler).unwrap().set_len(128 << 20).unwrap();
     for pushed in &versions[3..] {
         pull(pushed).await;
     }
 
     let kept = Vec::from_iter(versions.iter().map(|pushed| locate_gate(&node, pushed).exists()));
     assert_eq!(kept, [&[true, true, false][..], &[true; 10]].concat());
+    assert!(filler.exists(), "it is the newest file that nothing names, and fits exactly");
     site.registry = None;
     node.run(&["check"]).await.expect_code(0);
     let state_dir = node.node.state_dir.to_str().unwrap();
